@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -33,32 +34,34 @@ func rejectBad(policy streams.ErrorPolicy) func(*streams.Builder) {
 }
 
 func TestErrorPolicies(t *testing.T) {
-	e := newEnv(t, 1, embedded.Topic("dead", 1))
-	good := e.output("out")
-	produce := func() { e.produce(record("in", "k", "a"), record("in", "k", "bad"), record("in", "k", "b")) }
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1, embedded.Topic("dead", 1))
+		good := e.output("out")
+		produce := func() { e.Produce(record("in", "k", "a"), record("in", "k", "bad"), record("in", "k", "b")) }
 
-	produce()
-	err := e.start(rejectBad(streams.Stop()), streams.ExactlyOnce()).wait()
-	if failed, ok := errors.AsType[*streams.RecordError](err); !ok || failed.Topic != "in" || failed.Offset != 1 || !errors.Is(err, errBad) {
-		t.Fatalf("Run returned %v, want a RecordError for offset 1", err)
-	}
+		produce()
+		err := e.start(rejectBad(streams.Stop()), streams.ExactlyOnce()).wait()
+		if failed, ok := errors.AsType[*streams.RecordError](err); !ok || failed.Topic != "in" || failed.Offset != 1 || !errors.Is(err, errBad) {
+			t.Fatalf("Run returned %v, want a RecordError for offset 1", err)
+		}
 
-	skipping := e.start(rejectBad(streams.Skip()), streams.ExactlyOnce())
-	good.awaitValues(2)
-	skipping.stop()
-	skipping.wantMetric("skipped_records_total", 1)
+		skipping := e.start(rejectBad(streams.Skip()), streams.ExactlyOnce())
+		good.awaitValues(2)
+		skipping.stop()
+		skipping.wantMetric("skipped_records_total", 1)
 
-	produce()
-	sending := e.start(rejectBad(streams.DeadLetter("dead")), streams.ExactlyOnce())
-	got, dead := good.awaitValues(4), e.output("dead").awaitValues(1)
-	if !slices.Equal(got, []string{"a", "b", "a", "b"}) || !slices.Equal(dead, []string{"bad"}) {
-		t.Errorf("the output is %q, and the dead letters are %q", got, dead)
-	}
-	sending.awaitTasks(1, 0)
-	sending.wantMetric("dead_lettered_records_total", 1)
-	sending.wantMetric("processed_records_total", 3)
-	sending.wantMetric("tasks", 1)
-	sending.wantMetric("phase", 1)
+		produce()
+		sending := e.start(rejectBad(streams.DeadLetter("dead")), streams.ExactlyOnce())
+		got, dead := good.awaitValues(4), e.output("dead").awaitValues(1)
+		if !slices.Equal(got, []string{"a", "b", "a", "b"}) || !slices.Equal(dead, []string{"bad"}) {
+			t.Errorf("the output is %q, and the dead letters are %q", got, dead)
+		}
+		sending.awaitTasks(1, 0)
+		sending.wantMetric("dead_lettered_records_total", 1)
+		sending.wantMetric("processed_records_total", 3)
+		sending.wantMetric("tasks", 1)
+		sending.wantMetric("phase", 1)
+	})
 }
 
 func TestRejectedWriteStopsTheApplication(t *testing.T) {
@@ -67,96 +70,108 @@ func TestRejectedWriteStopsTheApplication(t *testing.T) {
 		a := e.start(func(b *streams.Builder) { streams.From(b, in).To(prices) }, guarantee)
 		a.awaitTasks(1, 0)
 		// The application has read the settings, so it is the broker that rejects the record.
-		_, err := e.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, "prices")
-		e.must(err)
-		e.produce(&kgo.Record{Topic: "in", Value: []byte("no key")})
+		_, err := e.Admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, "prices")
+		e.Must(err)
+		e.Produce(&kgo.Record{Topic: "in", Value: []byte("no key")})
 		a.awaitError(`writing to topic "prices"`, "needs a key")
-		if offsets, err := e.admin.FetchOffsets(t.Context(), "app"); len(offsets) > 0 {
+		if offsets, err := e.Admin.FetchOffsets(t.Context(), "app"); len(offsets) > 0 {
 			t.Errorf("the group has committed %v (%v), so the record is lost", offsets, err)
 		}
 	})
 }
 
 func TestPolicyAppliesToOutputThatTheTopicWouldReject(t *testing.T) {
-	e := newEnv(t, 1, embedded.Topic("prices", 1, "cleanup.policy=compact", "message.timestamp.before.max.ms=3600000"))
-	timed := in.WithTime(func(offset string) time.Time {
-		d, _ := time.ParseDuration(offset)
-		return time.Now().Add(d)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1, embedded.Topic("prices", 1, "cleanup.policy=compact", "message.timestamp.before.max.ms=3600000"))
+		timed := in.WithTime(func(offset string) time.Time {
+			d, _ := time.ParseDuration(offset)
+			return time.Now().Add(d)
+		})
+		e.Produce(&kgo.Record{Topic: "in", Value: []byte("0s")})
+		for _, offset := range []string{"2h", "-2h", "1m"} {
+			e.Produce(record("in", "k", offset))
+		}
+		a := e.start(func(b *streams.Builder) {
+			b.OnError(streams.Skip())
+			streams.From(b, timed).To(prices)
+		})
+		e.output("prices").awaitValues(1)
+		a.wantMetric("skipped_records_total", 3)
 	})
-	e.produce(&kgo.Record{Topic: "in", Value: []byte("0s")})
-	for _, offset := range []string{"2h", "-2h", "1m"} {
-		e.produce(record("in", "k", offset))
-	}
-	a := e.start(func(b *streams.Builder) {
-		b.OnError(streams.Skip())
-		streams.From(b, timed).To(prices)
-	})
-	e.output("prices").awaitValues(1)
-	a.wantMetric("skipped_records_total", 3)
 }
 
 func TestStopFinishesConcurrentCalls(t *testing.T) {
-	e := newEnv(t, 1)
-	called, release := make(chan struct{}), make(chan struct{})
-	a := e.start(func(b *streams.Builder) {
-		streams.MapConcurrent(streams.From(b, in), "slow", 1, func(ctx context.Context, _, value string) (string, error) {
-			close(called)
-			<-release
-			return value, ctx.Err()
-		}).To(out)
-	}, streams.ExactlyOnce(), streams.CommitInterval(time.Minute))
-	e.produce(record("in", "k", "x"))
-	e.await(called, "the call")
-	a.cancel()
-	close(release)
-	e.must(a.wait())
-	e.output("out").awaitValues(1)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		called, release := make(chan struct{}), make(chan struct{})
+		a := e.start(func(b *streams.Builder) {
+			streams.MapConcurrent(streams.From(b, in), "slow", 1, func(ctx context.Context, _, value string) (string, error) {
+				close(called)
+				<-release
+				return value, ctx.Err()
+			}).To(out)
+		}, streams.ExactlyOnce(), streams.CommitInterval(time.Minute))
+		e.Produce(record("in", "k", "x"))
+		e.await(called, "the call")
+		a.cancel()
+		close(release)
+		e.Must(a.wait())
+		e.output("out").awaitValues(1)
+	})
 }
 
 func TestStopWhileBrokersAreDown(t *testing.T) {
-	e := newEnv(t, 1)
-	a := e.start(count(), streams.CommitInterval(time.Hour))
-	e.produceKeys(keys)
-	wait.NoError(e, func() error { return expect(a.Stats().Processed == keys, "the records are not processed") })
-	a.network.cut()
-	a.stop()
-	a.awaitLog("stopping without a last commit")
-	e.wantEachOnce(e.startIn(a.dir, count()), 1, 1)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		a := e.start(count(), streams.CommitInterval(time.Hour))
+		e.produceKeys(keys)
+		wait.NoError(e, func() error { return expect(a.Stats().Processed == keys, "the records are not processed") })
+		a.network.cut()
+		a.stop()
+		a.awaitLog("stopping without a last commit")
+		e.wantEachOnce(e.startIn(a.dir, count()), 1, 1)
+	})
 }
 
 func TestCoordinatorHangs(t *testing.T) {
-	e := newEnv(t, 2, embedded.Nodes(3))
-	a := e.start(count(), streams.ExactlyOnce(), streams.ClientOptions(kgo.RequestTimeoutOverhead(time.Second)))
-	a.awaitTasks(2, 0)
-	coordinator := e.admin.FindGroupCoordinators(t.Context(), "app")["app"]
-	e.must(coordinator.Err)
-	a.network.hang(e.cluster.Addrs()[coordinator.NodeID-1])
-	e.must(e.cluster.Stop(int(coordinator.NodeID)))
-	// The instance shares its tasks only if it finds the new coordinator.
-	e.start(count(), streams.ExactlyOnce())
-	a.awaitTasks(1, 0)
-	e.produceKeys(keys)
-	e.output("out").awaitCounts(keys, 1)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 2, embedded.Nodes(3))
+		a := e.start(count(), streams.ExactlyOnce(), streams.ClientOptions(kgo.RequestTimeoutOverhead(time.Second)))
+		a.awaitTasks(2, 0)
+		coordinator := e.Admin.FindGroupCoordinators(t.Context(), "app")["app"]
+		e.Must(coordinator.Err)
+		a.network.hang(e.Addrs()[coordinator.NodeID-1])
+		e.Must(e.Stop(int(coordinator.NodeID)))
+		// The instance shares its tasks only if it finds the new coordinator.
+		e.start(count(), streams.ExactlyOnce())
+		a.awaitTasks(1, 0)
+		e.produceKeys(keys)
+		e.output("out").awaitCounts(keys, 1)
+	})
 }
 
 func TestStartWaitsForBrokers(t *testing.T) {
-	e := newEnv(t, 1)
-	e.must(e.cluster.Stop())
-	a, b := e.start(copyThrough), e.start(copyThrough)
-	a.awaitLog("cannot reach a broker")
-	b.stop()
-	e.must(e.cluster.Restart(t.Context()))
-	a.awaitTasks(1, 0)
-	if err := a.Run(t.Context()); err == nil {
-		t.Error("a second Run returned no error")
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		e.Must(e.Stop())
+		a, b := e.start(copyThrough), e.start(copyThrough)
+		a.awaitLog("cannot reach a broker")
+		b.stop()
+		e.Must(e.Restart(t.Context()))
+		a.awaitTasks(1, 0)
+		if err := a.Run(t.Context()); err == nil {
+			t.Error("a second Run returned no error")
+		}
+	})
 }
 
 func TestGroupOfOtherConsumers(t *testing.T) {
-	e := newEnv(t, 1)
-	e.produceKeys(1)
-	e.newClient(kgo.ConsumerGroup("app"), kgo.ConsumeTopics("in")).PollFetches(t.Context())
-	e.start(copyThrough).awaitError("give the application another name")
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		e.produceKeys(1)
+		e.NewClient(kgo.ConsumerGroup("app"), kgo.ConsumeTopics("in")).PollFetches(t.Context())
+		e.start(copyThrough).awaitError("give the application another name")
+	})
 }
 
 func TestOptionErrors(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -14,22 +13,18 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/streams/internal/runtime"
+	"github.com/moldau/moldau/test/harness/testcluster"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
 func TestMain(m *testing.M) {
-	// The tests mostly wait for timeouts, so more run at once than there are cores. The flag on the
-	// command line still takes precedence.
-	if err := flag.Set("test.parallel", "8"); err != nil {
-		panic(err)
-	}
 	runtime.HousekeepingInterval = 100 * time.Millisecond
 	runtime.KeepUnused = 300 * time.Millisecond
 	m.Run()
@@ -53,48 +48,25 @@ func count(opts ...streams.StoreOption) func(*streams.Builder) {
 
 func copyThrough(b *streams.Builder) { streams.From(b, in).To(out) }
 
-// env is a cluster with the topics in and out, and a client.
+// env is a cluster with the topics in and out.
 type env struct {
 	*testing.T
-	cluster *embedded.Cluster
-	client  *kgo.Client
-	admin   *kadm.Client
+	*testcluster.Cluster
 }
 
 func newEnv(t *testing.T, partitions int, opts ...embedded.Option) *env {
-	t.Parallel()
 	opts = append(opts, embedded.Topic("in", partitions), embedded.Topic("out", 1), embedded.Config("group.min.session.timeout.ms", "100"))
 	opts = append(opts, embedded.Config("log.retention.ms", "-1")) // many tests date their records in 1970
-	e := &env{T: t, cluster: embedded.Start(t, opts...)}
-	e.client = e.newClient()
-	e.admin = kadm.NewClient(e.client)
-	return e
+	return &env{T: t, Cluster: testcluster.Start(t, opts...)}
 }
 
-func (e *env) newClient(opts ...kgo.Opt) *kgo.Client {
-	opts = append([]kgo.Opt{
-		kgo.SeedBrokers(e.cluster.Addrs()...), kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)), kgo.MetadataMinAge(50 * time.Millisecond),
-	}, opts...)
-	client, err := kgo.NewClient(opts...)
-	e.must(err)
-	e.Cleanup(client.Close)
-	return client
-}
-
-func (e *env) must(err error) {
-	e.Helper()
-	if err != nil {
-		e.Fatal(err)
-	}
+// connection returns the options with which package streams reaches the cluster, and then opts.
+func (e *env) connection(opts ...streams.Option) []streams.Option {
+	return append([]streams.Option{streams.Brokers(e.Addrs()...), streams.ClientOptions(kgo.Dialer(sockets.Dial))}, opts...)
 }
 
 func record(topic, key, value string) *kgo.Record {
 	return &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte(value)}
-}
-
-func (e *env) produce(records ...*kgo.Record) {
-	e.Helper()
-	e.must(e.client.ProduceSync(e.Context(), records...).FirstErr())
 }
 
 // produceKeys writes one record to in for each of the first n keys.
@@ -104,7 +76,7 @@ func (e *env) produceKeys(n int) {
 	for i := range n {
 		records = append(records, record("in", fmt.Sprint("key", i), "x"))
 	}
-	e.produce(records...)
+	e.Produce(records...)
 }
 
 // output follows the committed records of a topic.
@@ -116,7 +88,7 @@ type output struct {
 }
 
 func (e *env) output(topic string) *output {
-	consumer := e.newClient(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(100*time.Millisecond))
+	consumer := e.NewClient(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(100*time.Millisecond))
 	return &output{env: e, consumer: consumer, latest: map[string]string{}}
 }
 
@@ -195,12 +167,12 @@ func (e *env) startApp(app, dir string, define func(*streams.Builder), opts ...s
 	e.Helper()
 	i := &instance{env: e, dir: dir, done: make(chan struct{})}
 	opts = append([]streams.Option{
-		streams.Brokers(e.cluster.Addrs()...), streams.StateDir(dir), streams.CommitInterval(20 * time.Millisecond), streams.MemoryBudget(16 << 20),
+		streams.Brokers(e.Addrs()...), streams.StateDir(dir), streams.CommitInterval(20 * time.Millisecond), streams.MemoryBudget(16 << 20),
 		streams.Logger(slog.New(slog.NewTextHandler(&i.log, nil))), streams.ClientOptions(kgo.Dialer(i.network.dial)),
 	}, opts...)
 	var err error
 	i.App, err = streams.New(app, define, opts...)
-	e.must(err)
+	e.Must(err)
 	ctx, cancel := context.WithCancel(context.Background())
 	i.cancel = cancel
 	go func() {
@@ -227,7 +199,7 @@ func (i *instance) wait() error {
 func (i *instance) stop() {
 	i.env.Helper()
 	i.cancel()
-	i.env.must(i.wait())
+	i.env.Must(i.wait())
 }
 
 func (i *instance) awaitError(parts ...string) {
@@ -272,9 +244,9 @@ func (i *instance) awaitTasks(active, standby int) (partitions []int32) {
 func (i *instance) metric(name string) (sum float64) {
 	i.env.Helper()
 	registry := prometheus.NewPedanticRegistry()
-	i.env.must(registry.Register(i.Collector()))
+	i.env.Must(registry.Register(i.Collector()))
 	families, err := registry.Gather()
-	i.env.must(err)
+	i.env.Must(err)
 	for _, family := range families {
 		if family.GetName() == "moldau_streams_"+name {
 			for _, m := range family.Metric {
@@ -327,7 +299,7 @@ func (n *network) dial(ctx context.Context, protocol, address string) (net.Conn,
 		conn, _ := net.Pipe()
 		return conn, nil
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, protocol, address)
+	conn, err := sockets.Dial(ctx, protocol, address)
 	if err != nil {
 		return nil, err
 	}

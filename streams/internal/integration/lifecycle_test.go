@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -42,7 +43,7 @@ func TestPauseCommitsAndKeepsTheTasks(t *testing.T) {
 		})
 		e.start(count(), guarantee).awaitTasks(0, 0)
 		q, err := streams.QueryTable[string, int64](a.State(), "counts")
-		e.must(err)
+		e.Must(err)
 		if n, _, err := q.Get("key0"); n != 1 || a.Stats().Processed != keys {
 			t.Errorf("while paused, the count is %d (%v), and the stats are %+v", n, err, a.Stats())
 		}
@@ -79,67 +80,73 @@ func (e *events[T]) await(env *env, last func(T) bool) (list []T) {
 }
 
 func TestListenersCannotBlockTheInstance(t *testing.T) {
-	e := newEnv(t, 1)
-	e.countOnce(t.TempDir(), keys, 1)
-	var phases events[[2]streams.Phase]
-	var restores events[streams.RestoreEvent]
-	trap := e.newTrap()
-	a := e.start(count(), streams.SessionTimeout(time.Minute), streams.OnRestore(restores.add), streams.OnPhase(func(from, to streams.Phase) {
-		trap.pass("stuck")
-		phases.add([2]streams.Phase{from, to})
-		panic("the listener has a bug")
-	}))
-	e.produceKeys(keys)
-	e.output("out").awaitCounts(keys, 2)
-	a.stop()
-	trap.open()
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		e.countOnce(t.TempDir(), keys, 1)
+		var phases events[[2]streams.Phase]
+		var restores events[streams.RestoreEvent]
+		trap := e.newTrap()
+		a := e.start(count(), streams.SessionTimeout(time.Minute), streams.OnRestore(restores.add), streams.OnPhase(func(from, to streams.Phase) {
+			trap.pass("stuck")
+			phases.add([2]streams.Phase{from, to})
+			panic("the listener has a bug")
+		}))
+		e.produceKeys(keys)
+		e.output("out").awaitCounts(keys, 2)
+		a.stop()
+		trap.open()
 
-	var got []streams.Phase
-	previous := streams.Stopped
-	for _, change := range phases.await(e, func(change [2]streams.Phase) bool { return change[1] == streams.Stopped }) {
-		if change[0] != previous {
-			t.Errorf("the change %v follows %s", change, previous)
+		var got []streams.Phase
+		previous := streams.Stopped
+		for _, change := range phases.await(e, func(change [2]streams.Phase) bool { return change[1] == streams.Stopped }) {
+			if change[0] != previous {
+				t.Errorf("the change %v follows %s", change, previous)
+			}
+			got, previous = append(got, change[1]), change[1]
 		}
-		got, previous = append(got, change[1]), change[1]
-	}
-	if want := "[starting rebalancing restoring running stopped]"; fmt.Sprint(got) != want {
-		t.Errorf("the phases are %v, want %s", got, want)
-	}
-	want := []streams.RestoreEvent{
-		{Stage: streams.RestoreStarted, Store: "counts", End: keys},
-		{Stage: streams.RestoreProgressed, Store: "counts", Offset: keys, End: keys, Records: keys},
-		{Stage: streams.RestoreEnded, Store: "counts", Offset: keys, End: keys, Records: keys},
-	}
-	if got := restores.await(e, func(r streams.RestoreEvent) bool { return r.Stage == streams.RestoreEnded }); !slices.Equal(got, want) {
-		t.Errorf("the restore events are %+v, want %+v", got, want)
-	}
-	a.awaitLog("the listener has a bug")
+		if want := "[starting rebalancing restoring running stopped]"; fmt.Sprint(got) != want {
+			t.Errorf("the phases are %v, want %s", got, want)
+		}
+		want := []streams.RestoreEvent{
+			{Stage: streams.RestoreStarted, Store: "counts", End: keys},
+			{Stage: streams.RestoreProgressed, Store: "counts", Offset: keys, End: keys, Records: keys},
+			{Stage: streams.RestoreEnded, Store: "counts", Offset: keys, End: keys, Records: keys},
+		}
+		if got := restores.await(e, func(r streams.RestoreEvent) bool { return r.Stage == streams.RestoreEnded }); !slices.Equal(got, want) {
+			t.Errorf("the restore events are %+v, want %+v", got, want)
+		}
+		a.awaitLog("the listener has a bug")
+	})
 }
 
 func TestRestoreThatIsCutShortIsCanceled(t *testing.T) {
-	e := newEnv(t, 1)
-	e.countOnce(t.TempDir(), keys, 1)
-	e.beginTransaction("stray", record(changelog, "\x01key0", "open"))
-	var restores events[streams.RestoreEvent]
-	a := e.start(count(), streams.OnRestore(restores.add))
-	restores.await(e, func(r streams.RestoreEvent) bool { return r.Stage == streams.RestoreProgressed })
-	a.stop()
-	restores.await(e, func(r streams.RestoreEvent) bool { return r.Stage == streams.RestoreCanceled && r.Offset < r.End })
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		e.countOnce(t.TempDir(), keys, 1)
+		e.beginTransaction("stray", record(changelog, "\x01key0", "open"))
+		var restores events[streams.RestoreEvent]
+		a := e.start(count(), streams.OnRestore(restores.add))
+		restores.await(e, func(r streams.RestoreEvent) bool { return r.Stage == streams.RestoreProgressed })
+		a.stop()
+		restores.await(e, func(r streams.RestoreEvent) bool { return r.Stage == streams.RestoreCanceled && r.Offset < r.End })
+	})
 }
 
 func TestLagGrowsWhileTheBuffersAreFull(t *testing.T) {
-	e := newEnv(t, 1)
-	a := e.start(copyThrough)
-	a.Pause()
-	a.awaitPhase(streams.Paused)
-	producer := e.newClient(kgo.ProducerBatchCompression(kgo.NoCompression()))
-	for n := range int64(3) {
-		e.must(producer.ProduceSync(t.Context(), record("in", "k", strings.Repeat("x", 500<<10))).FirstErr())
-		wait.NoError(e, func() error {
-			s := a.Status()
-			return expect(len(s.Tasks) == 1 && s.Tasks[0].Lag == n+1, "the status is %+v, want a lag of %d", s, n+1)
-		})
-	}
-	a.Resume()
-	e.output("out").awaitValues(3)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		a := e.start(copyThrough)
+		a.Pause()
+		a.awaitPhase(streams.Paused)
+		producer := e.NewClient(kgo.ProducerBatchCompression(kgo.NoCompression()))
+		for n := range int64(3) {
+			e.Must(producer.ProduceSync(t.Context(), record("in", "k", strings.Repeat("x", 500<<10))).FirstErr())
+			wait.NoError(e, func() error {
+				s := a.Status()
+				return expect(len(s.Tasks) == 1 && s.Tasks[0].Lag == n+1, "the status is %+v, want a lag of %d", s, n+1)
+			})
+		}
+		a.Resume()
+		e.output("out").awaitValues(3)
+	})
 }

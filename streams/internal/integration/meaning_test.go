@@ -7,9 +7,11 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 func TestChangesOfMeaning(t *testing.T) {
+	t.Parallel()
 	type (
 		define = func(*streams.Builder)
 		stream = streams.Stream[string, string]
@@ -75,40 +77,44 @@ func TestChangesOfMeaning(t *testing.T) {
 		"longer TTL":           {count(streams.TTL(time.Minute)), count(streams.TTL(time.Hour)), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := newEnv(t, 1, embedded.Topic("prices", 1))
-			e.produce(record("in", "k", "a"), record("prices", "other", "b"))
-			e.start(tt.before).finish()
-			if got := e.compare(tt.before); !strings.Contains(got.String(), "as deployed") {
-				t.Errorf("without a change, the comparison is\n%v", got)
-			}
-			if got := e.compare(tt.after); got.OK() != (tt.refusal == "") {
-				t.Fatalf("the comparison is\n%v\nwant the refusal %q", got, tt.refusal)
-			}
-			if tt.refusal == "" {
-				return
-			}
-			accept := e.start(tt.after).refusal(`Accept("` + tt.refusal + ":")
-			e.produce(record("in", "k", "c"))
-			e.start(tt.after, accept).finish()
-			if got := e.compare(tt.after); !got.OK() {
-				t.Errorf("after the change was accepted, the comparison is\n%v", got)
-			}
+			virtual.Parallel(t, func(t *testing.T) {
+				e := newEnv(t, 1, embedded.Topic("prices", 1))
+				e.Produce(record("in", "k", "a"), record("prices", "other", "b"))
+				e.start(tt.before).finish()
+				if got := e.compare(tt.before); !strings.Contains(got.String(), "as deployed") {
+					t.Errorf("without a change, the comparison is\n%v", got)
+				}
+				if got := e.compare(tt.after); got.OK() != (tt.refusal == "") {
+					t.Fatalf("the comparison is\n%v\nwant the refusal %q", got, tt.refusal)
+				}
+				if tt.refusal == "" {
+					return
+				}
+				accept := e.start(tt.after).refusal(`Accept("` + tt.refusal + ":")
+				e.Produce(record("in", "k", "c"))
+				e.start(tt.after, accept).finish()
+				if got := e.compare(tt.after); !got.OK() {
+					t.Errorf("after the change was accepted, the comparison is\n%v", got)
+				}
+			})
 		})
 	}
 }
 
 func TestUnreadRepartitionRecordsOutliveADeployment(t *testing.T) {
-	e := newEnv(t, 1)
-	through := func(name string) func(*streams.Builder) {
-		return func(b *streams.Builder) { streams.From(b, in).Repartition(name, 1).To(out) }
-	}
-	e.start(through("spread")).finish()
-	e.produce(record("app-spread-repartition", "k", "unread"))
-	e.start(through("renamed")).awaitError(`no longer reads repartition topic "app-spread-repartition"`)
-	e.start(func(b *streams.Builder) {
-		s := streams.From(b, in).Repartition("spread", 1)
-		s.To(out)
-		s.Count("counts")
-	}).finish()
-	e.wantOutput("unread")
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		through := func(name string) func(*streams.Builder) {
+			return func(b *streams.Builder) { streams.From(b, in).Repartition(name, 1).To(out) }
+		}
+		e.start(through("spread")).finish()
+		e.Produce(record("app-spread-repartition", "k", "unread"))
+		e.start(through("renamed")).awaitError(`no longer reads repartition topic "app-spread-repartition"`)
+		e.start(func(b *streams.Builder) {
+			s := streams.From(b, in).Repartition("spread", 1)
+			s.To(out)
+			s.Count("counts")
+		}).finish()
+		e.wantOutput("unread")
+	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/moldau/moldau/streams/internal/resident"
 	"github.com/moldau/moldau/streams/internal/restore"
 	"github.com/moldau/moldau/streams/internal/state"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 var modelSeeds = flag.Uint64("model-seeds", 16, "the number of seeds of TestDeploymentModel in its long form")
@@ -36,14 +37,16 @@ func TestDeploymentModel(t *testing.T) {
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			m := newModel(t, seed)
-			m.run()
-			for range rounds {
-				for range 1 + m.random.IntN(3) {
-					m.slip()
-				}
+			virtual.Parallel(t, func(t *testing.T) {
+				m := newModel(t, seed)
 				m.run()
-			}
+				for range rounds {
+					for range 1 + m.random.IntN(3) {
+						m.slip()
+					}
+					m.run()
+				}
+			})
 		})
 	}
 }
@@ -187,8 +190,8 @@ func (m *model) slip() {
 
 func (m *model) exists(topic string) bool {
 	m.fresh()
-	topics, err := m.admin.ListTopics(m.Context())
-	m.must(err)
+	topics, err := m.Admin.ListTopics(m.Context())
+	m.Must(err)
 	return topics.Has(topic)
 }
 
@@ -224,14 +227,14 @@ func (m *model) replaceInput() {
 
 func (m *model) ageStateDirectory() {
 	db, err := disk.Open(m.dir, disk.Config{MemoryBytes: 4 << 20, Logger: discard})
-	m.must(err)
+	m.Must(err)
 	copies, err := restore.NewLocal(db, resident.NewPool(state.NewBudget(0), 0)).Copies()
-	m.must(err)
+	m.Must(err)
 	for p, c := range copies {
 		aged := restore.Checkpoint{TopicID: c.Changelog, Time: time.Now().AddDate(0, -1, 0), Offsets: []int64{c.Offset}}
-		m.must(db.Backend(p.Store, p.Number).Apply(nil, aged.Encode()))
+		m.Must(db.Backend(p.Store, p.Number).Apply(nil, aged.Encode()))
 	}
-	m.must(db.Close())
+	m.Must(db.Close())
 }
 
 func (m *model) produceSome() {
@@ -244,7 +247,7 @@ func (m *model) produceSome() {
 		}
 		m.pending = append(m.pending, event, price)
 	}
-	m.produce(m.pending...)
+	m.Produce(m.pending...)
 }
 
 // run starts the application until it goes on, and checks its results.
@@ -326,8 +329,8 @@ func (m *model) reset() {
 // setOffsets sets the group's offsets to where the application stopped.
 func (m *model) setOffsets() {
 	m.fresh()
-	ends, err := m.admin.ListEndOffsets(m.Context())
-	m.must(errors.Join(err, ends.Error()))
+	ends, err := m.Admin.ListEndOffsets(m.Context())
+	m.Must(errors.Join(err, ends.Error()))
 	var offsets kadm.Offsets
 	ends.Each(func(end kadm.ListedOffset) {
 		for _, r := range m.pending {
@@ -339,7 +342,7 @@ func (m *model) setOffsets() {
 			offsets.AddOffset(end.Topic, end.Partition, end.Offset, -1)
 		}
 	})
-	m.must(m.admin.CommitAllOffsets(m.Context(), "app", offsets))
+	m.Must(m.Admin.CommitAllOffsets(m.Context(), "app", offsets))
 }
 
 // advance gives the model what a run has processed.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -60,24 +61,26 @@ func TestReplayDeletesWhatACrashedRunEmitted(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := newEnv(t, 1, embedded.Topic("prices", 1))
-			e.produce(append(c.input, record("out", c.emitted, "stale"))...)
-			a := e.start(c.define, streams.CommitInterval(time.Hour), streams.SessionTimeout(10*time.Minute))
-			wait.NoError(e, func() error {
-				return expect(a.Stats().Processed == int64(len(c.input)), "the instance has stalled at %+v", a.Stats())
-			})
-			a.stop()
+			virtual.Parallel(t, func(t *testing.T) {
+				e := newEnv(t, 1, embedded.Topic("prices", 1))
+				e.Produce(append(c.input, record("out", c.emitted, "stale"))...)
+				a := e.start(c.define, streams.CommitInterval(time.Hour), streams.SessionTimeout(10*time.Minute))
+				wait.NoError(e, func() error {
+					return expect(a.Stats().Processed == int64(len(c.input)), "the instance has stalled at %+v", a.Stats())
+				})
+				a.stop()
 
-			e.produce(record("out", "end", ""))
-			result := e.output("out")
-			result.until(func() error {
-				_, ended := result.latest["end"]
-				return expect(ended, "the output has not been read to its end")
+				e.Produce(record("out", "end", ""))
+				result := e.output("out")
+				result.until(func() error {
+					_, ended := result.latest["end"]
+					return expect(ended, "the output has not been read to its end")
+				})
+				maps.DeleteFunc(result.latest, func(_, value string) bool { return value == "" })
+				if !maps.Equal(result.latest, c.want) {
+					t.Errorf("the output has the rows %v, want %v", result.latest, c.want)
+				}
 			})
-			maps.DeleteFunc(result.latest, func(_, value string) bool { return value == "" })
-			if !maps.Equal(result.latest, c.want) {
-				t.Errorf("the output has the rows %v, want %v", result.latest, c.want)
-			}
 		})
 	}
 }
@@ -91,15 +94,17 @@ func nameSessions(c *streams.Context[string, string]) streams.Processor[streams.
 }
 
 func TestReplayEnds(t *testing.T) {
-	e := newEnv(t, 1)
-	e.produce(record("in", "first", "x"))
-	a := e.start(func(b *streams.Builder) { streams.TableFrom(b, in, "rows").Stream().To(out) })
-	a.awaitTasks(1, 0)
-	e.produce(record("in", "second", "x"))
-	result := e.output("out")
-	result.awaitValues(2)
-	e.produce(timedTombstone("in", "absent", 1), record("in", "third", "x"))
-	if result.awaitValues(3); string(result.records[2].Key) != "third" {
-		t.Errorf("the table emitted the deletion of %q, which it never had", result.records[2].Key)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		e.Produce(record("in", "first", "x"))
+		a := e.start(func(b *streams.Builder) { streams.TableFrom(b, in, "rows").Stream().To(out) })
+		a.awaitTasks(1, 0)
+		e.Produce(record("in", "second", "x"))
+		result := e.output("out")
+		result.awaitValues(2)
+		e.Produce(timedTombstone("in", "absent", 1), record("in", "third", "x"))
+		if result.awaitValues(3); string(result.records[2].Key) != "third" {
+			t.Errorf("the table emitted the deletion of %q, which it never had", result.records[2].Key)
+		}
+	})
 }

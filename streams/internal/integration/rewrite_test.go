@@ -11,13 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/streams"
 )
 
 // rewriteFetches lets edit change the response to each fetch of an instance.
 func rewriteFetches(edit func(broker string, req *kmsg.FetchRequest, resp *kmsg.FetchResponse)) streams.Option {
 	return streams.ClientOptions(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		conn, err := sockets.Dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}

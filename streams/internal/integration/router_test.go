@@ -15,6 +15,8 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/testcluster"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -37,65 +39,69 @@ func wantDeadLetters(dead *output, causes ...string) {
 }
 
 func TestChosenTopicsAreLookedUpAndNeverCreated(t *testing.T) {
-	e := newEnv(t, 1, embedded.Topic("dead", 1), embedded.Topic("small", 1, "max.message.bytes=2000"))
-	large := strings.Repeat("x", 100_000)
-	e.produce(record("in", "later", "1"), record("in", "__consumer_offsets", "2"), record("in", "small", large), record("in", "out", large))
-	e.start(routeByKey, streams.ExactlyOnce())
-	wantDeadLetters(e.output("dead"), `topic "later" does not exist`, "take no records", "takes at most")
-	if got := e.output("out").awaitValues(1); got[0] != large {
-		t.Errorf("the output has %d bytes", len(got[0]))
-	}
-	_, err := e.admin.CreateTopic(t.Context(), 2, 1, nil, "later")
-	e.must(err)
-	e.produce(record("in", "later", "3"))
-	if got := e.output("later").awaitValues(1); got[0] != "3" {
-		t.Errorf("the new topic has %q", got)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1, embedded.Topic("dead", 1), embedded.Topic("small", 1, "max.message.bytes=2000"))
+		large := strings.Repeat("x", 100_000)
+		e.Produce(record("in", "later", "1"), record("in", "__consumer_offsets", "2"), record("in", "small", large), record("in", "out", large))
+		e.start(routeByKey, streams.ExactlyOnce())
+		wantDeadLetters(e.output("dead"), `topic "later" does not exist`, "take no records", "takes at most")
+		if got := e.output("out").awaitValues(1); got[0] != large {
+			t.Errorf("the output has %d bytes", len(got[0]))
+		}
+		e.CreateTopic("later", 2)
+		e.Produce(record("in", "later", "3"))
+		if got := e.output("later").awaitValues(1); got[0] != "3" {
+			t.Errorf("the new topic has %q", got)
+		}
+	})
 }
 
 func TestChosenInputIsWrittenWithAWarning(t *testing.T) {
-	e := newEnv(t, 1, embedded.Topic("back", 1))
-	e.produce(record("in", "back", "1"))
-	a := e.start(func(b *streams.Builder) {
-		back := streams.NewTopic("back", streams.String, streams.String)
-		streams.From(b, in).ToEach(func(streams.Record[string, string]) (streams.Topic[string, string], error) { return back, nil })
-		streams.From(b, back).To(out)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1, embedded.Topic("back", 1))
+		e.Produce(record("in", "back", "1"))
+		a := e.start(func(b *streams.Builder) {
+			back := streams.NewTopic("back", streams.String, streams.String)
+			streams.From(b, in).ToEach(func(streams.Record[string, string]) (streams.Topic[string, string], error) { return back, nil })
+			streams.From(b, back).To(out)
+		})
+		a.awaitLog("ToEach writes to an input of the application")
+		e.output("out").awaitValues(1)
 	})
-	a.awaitLog("ToEach writes to an input of the application")
-	e.output("out").awaitValues(1)
 }
 
 func TestChosenTopicsAreWrittenExactlyOnce(t *testing.T) {
-	e := newEnv(t, 1, embedded.Topic("dead", 1))
-	e.produce(record("in", "out", "1"))
-	// The first instance is cut off with the record in its transaction.
-	a := e.start(routeByKey, streams.ExactlyOnce(), streams.SessionTimeout(time.Second), streams.CommitInterval(time.Hour),
-		streams.ClientOptions(kgo.TransactionTimeout(15*time.Minute)))
-	wait.NoError(e, func() error {
-		ends, err := e.admin.ListEndOffsets(t.Context(), "out")
-		return errors.Join(err, expect(ends["out"][0].Offset > 0, "nothing is written"))
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1, embedded.Topic("dead", 1))
+		e.Produce(record("in", "out", "1"))
+		// The first instance is cut off with the record in its transaction.
+		a := e.start(routeByKey, streams.ExactlyOnce(), streams.SessionTimeout(time.Second), streams.CommitInterval(time.Hour),
+			streams.ClientOptions(kgo.TransactionTimeout(15*time.Minute)))
+		wait.NoError(e, func() error {
+			ends, err := e.Admin.ListEndOffsets(t.Context(), "out")
+			return errors.Join(err, expect(ends["out"][0].Offset > 0, "nothing is written"))
+		})
+		a.freezeAt(kmsg.Heartbeat)
+		e.start(routeByKey, streams.ExactlyOnce())
+		e.Produce(record("in", "out", "2"))
+		if got := e.output("out").awaitValues(2); !slices.Equal(got, []string{"1", "2"}) {
+			t.Errorf("the output is %q", got)
+		}
 	})
-	a.freezeAt(kmsg.Heartbeat)
-	e.start(routeByKey, streams.ExactlyOnce())
-	e.produce(record("in", "out", "2"))
-	if got := e.output("out").awaitValues(2); !slices.Equal(got, []string{"1", "2"}) {
-		t.Errorf("the output is %q", got)
-	}
 }
 
 func TestChosenTopicWithoutTheRightFailsItsRecord(t *testing.T) {
-	t.Parallel()
-	cluster := embedded.Start(t, embedded.User("app", "secret"),
-		embedded.Topic("in", 1), embedded.Topic("dead", 1), embedded.Topic("readable", 1), embedded.Topic("hidden", 1),
-		embedded.Allow("app", "topic:in", "Read", "Write"), embedded.Allow("app", "topic:dead", "Read", "Write"),
-		embedded.Allow("app", "topic:readable", "Read"), embedded.Allow("app", "topic:missing", "Write"),
-		embedded.Allow("app", "topic:app-*", "All"), embedded.Allow("app", "group:app", "Read"))
-	e, login := &env{T: t, cluster: cluster}, cluster.ClientOptions("app")
-	e.client = e.newClient(login...)
-	e.produce(record("in", "readable", "1"), record("in", "hidden", "2"), record("in", "missing", "3"))
-	e.start(routeByKey, streams.ClientOptions(login...))
-	dead := &output{env: e, consumer: e.newClient(append(login, kgo.ConsumeTopics("dead"))...), latest: map[string]string{}}
-	wantDeadLetters(dead, `needs Write on topic "readable"`, `needs Write on topic "hidden"`, `topic "missing" does not exist`)
+	virtual.Parallel(t, func(t *testing.T) {
+		cluster := testcluster.Start(t, embedded.User("app", "secret"),
+			embedded.Topic("in", 1), embedded.Topic("dead", 1), embedded.Topic("readable", 1), embedded.Topic("hidden", 1),
+			embedded.Allow("app", "topic:in", "Read", "Write"), embedded.Allow("app", "topic:dead", "Read", "Write"),
+			embedded.Allow("app", "topic:readable", "Read"), embedded.Allow("app", "topic:missing", "Write"),
+			embedded.Allow("app", "topic:app-*", "All"), embedded.Allow("app", "group:app", "Read"))
+		e := &env{T: t, Cluster: cluster.As("app")}
+		e.Produce(record("in", "readable", "1"), record("in", "hidden", "2"), record("in", "missing", "3"))
+		e.start(routeByKey, streams.ClientOptions(e.ClientOptions("app")...))
+		wantDeadLetters(e.output("dead"), `needs Write on topic "readable"`, `needs Write on topic "hidden"`, `topic "missing" does not exist`)
+	})
 }
 
 func TestBackoffHoldsUpOnlyItsTask(t *testing.T) {

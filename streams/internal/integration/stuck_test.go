@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -63,12 +64,12 @@ func (e *env) produceTo(partition int32, values ...string) {
 	for _, value := range values {
 		records = append(records, &kgo.Record{Topic: "in", Partition: partition, Key: []byte(value), Value: []byte(value)})
 	}
-	e.must(e.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(e.Context(), records...).FirstErr())
+	e.Must(e.NewClient(kgo.RecordPartitioner(kgo.ManualPartitioner())).ProduceSync(e.Context(), records...).FirstErr())
 }
 
 func (e *env) committed(partition int32) int64 {
 	e.Helper()
-	offsets, _ := e.admin.FetchOffsets(e.Context(), "app")
+	offsets, _ := e.Admin.FetchOffsets(e.Context(), "app")
 	offset, _ := offsets.Lookup("in", partition)
 	return max(offset.At, 0)
 }
@@ -114,69 +115,73 @@ func (i *instance) awaitNoWait() {
 }
 
 func TestStuckTasksAreNamedAndTheOthersCommit(t *testing.T) {
-	// More tasks are stuck than a small machine has workers.
-	const stuckTasks = 4
-	e := newEnv(t, stuckTasks+1)
-	trap := e.newTrap()
-	a := e.start(copyThroughTrap(trap), stuckSoon, streams.SessionTimeout(time.Minute))
-	for partition := range int32(stuckTasks) {
-		e.produceTo(partition, "fine", "stuck")
-	}
-	for partition := range int32(stuckTasks) {
-		wait.NoError(e, func() error {
-			got := a.awaitStuck(partition)
-			return expect(got.Node == "trap" && got.Topic == "in" && got.Offset == 1, "the report is %+v, want offset 1 in the node trap", got)
-		})
-	}
-	a.awaitLog("node=trap topic=in offset=1")
-	if got := fmt.Sprint(a.Status()); !strings.Contains(got, `in node "trap" on topic "in", offset 1`) {
-		t.Errorf("the status prints as %s", got)
-	}
-	if got := a.metric("task_stuck_seconds"); got < stuckTasks {
-		t.Errorf("task_stuck_seconds is %v", got)
-	}
-	e.produceTo(stuckTasks, "other")
-	e.awaitCommitted(stuckTasks, 1)
-	if got := e.committed(0); got > 1 {
-		t.Errorf("the stuck task is committed at %d", got)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		// More tasks are stuck than a small machine has workers.
+		const stuckTasks = 4
+		e := newEnv(t, stuckTasks+1)
+		trap := e.newTrap()
+		a := e.start(copyThroughTrap(trap), stuckSoon, streams.SessionTimeout(time.Minute))
+		for partition := range int32(stuckTasks) {
+			e.produceTo(partition, "fine", "stuck")
+		}
+		for partition := range int32(stuckTasks) {
+			wait.NoError(e, func() error {
+				got := a.awaitStuck(partition)
+				return expect(got.Node == "trap" && got.Topic == "in" && got.Offset == 1, "the report is %+v, want offset 1 in the node trap", got)
+			})
+		}
+		a.awaitLog("node=trap topic=in offset=1")
+		if got := fmt.Sprint(a.Status()); !strings.Contains(got, `in node "trap" on topic "in", offset 1`) {
+			t.Errorf("the status prints as %s", got)
+		}
+		if got := a.metric("task_stuck_seconds"); got < stuckTasks {
+			t.Errorf("task_stuck_seconds is %v", got)
+		}
+		e.produceTo(stuckTasks, "other")
+		e.awaitCommitted(stuckTasks, 1)
+		if got := e.committed(0); got > 1 {
+			t.Errorf("the stuck task is committed at %d", got)
+		}
 
-	// The calls were slow, and need not be repeated.
-	trap.open()
-	a.awaitTasks(stuckTasks+1, 0)
-	e.awaitCommitted(0, 2)
-	if got := trap.entered.Load(); got != stuckTasks {
-		t.Errorf("%d calls, want %d", got, stuckTasks)
-	}
+		// The calls were slow, and need not be repeated.
+		trap.open()
+		a.awaitTasks(stuckTasks+1, 0)
+		e.awaitCommitted(0, 2)
+		if got := trap.entered.Load(); got != stuckTasks {
+			t.Errorf("%d calls, want %d", got, stuckTasks)
+		}
+	})
 }
 
 func TestStuckTaskCommitsNothingUnderExactlyOnce(t *testing.T) {
-	e := newEnv(t, 2)
-	trap := e.newTrap()
-	e.produceTo(0, "stuck")
-	a := e.start(copyThroughTrap(trap), stuckSoon, streams.ExactlyOnce(), streams.SessionTimeout(time.Minute),
-		streams.ClientOptions(kgo.TransactionTimeout(3*time.Second)))
-	a.awaitStuck(0)
-	// The transaction has a record of the stuck task, so this one is committed after a rollback.
-	e.produceTo(1, "other")
-	copies := e.output("out")
-	if got := copies.awaitValues(2); !slices.Equal(got, []string{"other", "after other"}) {
-		t.Fatalf("the output is %q", got)
-	}
-	// On a busy machine the task may count as slow before it sends, and then needs no rollback.
-	if a.metric("recoveries_total") > 0 {
-		a.awaitLog("the transaction timed out after 3s")
-	}
-	a.awaitStuck(0)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 2)
+		trap := e.newTrap()
+		e.produceTo(0, "stuck")
+		a := e.start(copyThroughTrap(trap), stuckSoon, streams.ExactlyOnce(), streams.SessionTimeout(time.Minute),
+			streams.ClientOptions(kgo.TransactionTimeout(3*time.Second)))
+		a.awaitStuck(0)
+		// The transaction has a record of the stuck task, so this one is committed after a rollback.
+		e.produceTo(1, "other")
+		copies := e.output("out")
+		if got := copies.awaitValues(2); !slices.Equal(got, []string{"other", "after other"}) {
+			t.Fatalf("the output is %q", got)
+		}
+		// On a busy machine the task may count as slow before it sends, and then needs no rollback.
+		if a.metric("recoveries_total") > 0 {
+			a.awaitLog("the transaction timed out after 3s")
+		}
+		a.awaitStuck(0)
 
-	// The call that was given up returns too, and must send nothing.
-	trap.open()
-	e.awaitCommitted(0, 1)
-	e.produceTo(1, "last")
-	if got := copies.awaitValues(6)[2:]; !slices.Equal(got, []string{"stuck", "after stuck", "last", "after last"}) {
-		t.Errorf("the rest of the output is %q", got)
-	}
-	a.awaitNoWait()
+		// The call that was given up returns too, and must send nothing.
+		trap.open()
+		e.awaitCommitted(0, 1)
+		e.produceTo(1, "last")
+		if got := copies.awaitValues(6)[2:]; !slices.Equal(got, []string{"stuck", "after stuck", "last", "after last"}) {
+			t.Errorf("the rest of the output is %q", got)
+		}
+		a.awaitNoWait()
+	})
 }
 
 func TestRunReturnsAlthoughAFunctionIsStuck(t *testing.T) {
@@ -204,110 +209,122 @@ func TestRunReturnsAlthoughAFunctionIsStuck(t *testing.T) {
 }
 
 func TestStuckTaskMovesToAnotherInstance(t *testing.T) {
-	e := newEnv(t, 2)
-	trap, harmless := e.newTrap(), e.newTrap()
-	harmless.open()
-	a := e.start(copyThroughTrap(trap), stuckSoon, streams.SessionTimeout(time.Minute))
-	for partition := range int32(2) {
-		e.produceTo(partition, "stuck")
-		a.awaitStuck(partition)
-	}
-	moved := e.start(copyThroughTrap(harmless)).awaitTasks(1, 0)[0]
-	e.awaitCommitted(moved, 1)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 2)
+		trap, harmless := e.newTrap(), e.newTrap()
+		harmless.open()
+		a := e.start(copyThroughTrap(trap), stuckSoon, streams.SessionTimeout(time.Minute))
+		for partition := range int32(2) {
+			e.produceTo(partition, "stuck")
+			a.awaitStuck(partition)
+		}
+		moved := e.start(copyThroughTrap(harmless)).awaitTasks(1, 0)[0]
+		e.awaitCommitted(moved, 1)
 
-	// The producer of the task that was given up is still in use.
-	trap.open()
-	e.awaitCommitted(1-moved, 1)
-	e.produceTo(1-moved, "last")
-	copies := e.output("out")
-	copies.until(func() error { return expect(copies.latest["last"] != "", "the last record is missing") })
-	got := slices.DeleteFunc(copies.awaitValues(0), func(value string) bool { return value != "after stuck" })
-	if len(got) != 2 {
-		t.Errorf("the stuck records were finished %d times, want 2", len(got))
-	}
+		// The producer of the task that was given up is still in use.
+		trap.open()
+		e.awaitCommitted(1-moved, 1)
+		e.produceTo(1-moved, "last")
+		copies := e.output("out")
+		copies.until(func() error { return expect(copies.latest["last"] != "", "the last record is missing") })
+		got := slices.DeleteFunc(copies.awaitValues(0), func(value string) bool { return value != "after stuck" })
+		if len(got) != 2 {
+			t.Errorf("the stuck records were finished %d times, want 2", len(got))
+		}
+	})
 }
 
 func TestStuckConcurrentCallIsNamed(t *testing.T) {
-	e := newEnv(t, 1)
-	trap := e.newTrap()
-	e.produceTo(0, "fine", "stuck", "later")
-	a := e.start(func(b *streams.Builder) {
-		streams.MapConcurrent(streams.From(b, in), "call", 4, func(_ context.Context, _, value string) (string, error) {
-			trap.pass(value)
-			return value, nil
-		}).To(out)
-	}, stuckSoon)
-	wait.NoError(e, func() error {
-		got := a.awaitStuck(0)
-		return expect(got.Node == "call" && got.Offset == 1, "the report is %+v, want offset 1 in the node call", got)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		trap := e.newTrap()
+		e.produceTo(0, "fine", "stuck", "later")
+		a := e.start(func(b *streams.Builder) {
+			streams.MapConcurrent(streams.From(b, in), "call", 4, func(_ context.Context, _, value string) (string, error) {
+				trap.pass(value)
+				return value, nil
+			}).To(out)
+		}, stuckSoon)
+		wait.NoError(e, func() error {
+			got := a.awaitStuck(0)
+			return expect(got.Node == "call" && got.Offset == 1, "the report is %+v, want offset 1 in the node call", got)
+		})
 	})
 }
 
 func TestHotKeyDoesNotOutlastTheTransaction(t *testing.T) {
-	e := newEnv(t, 1)
-	e.produceTo(0, slices.Repeat([]string{"hot"}, 1000)...)
-	var calls atomic.Int64
-	e.start(func(b *streams.Builder) {
-		streams.MapConcurrent(streams.From(b, in), "call", 200, func(_ context.Context, _, value string) (string, error) {
-			calls.Add(1)
-			time.Sleep(100 * time.Millisecond) // the work
-			return value, nil
-		}).To(out)
-	}, streams.ExactlyOnce())
-	wait.NoError(e, func() error { return expect(e.committed(0) > 0, "nothing is committed after %d calls", calls.Load()) })
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1)
+		e.produceTo(0, slices.Repeat([]string{"hot"}, 1000)...)
+		var calls atomic.Int64
+		e.start(func(b *streams.Builder) {
+			streams.MapConcurrent(streams.From(b, in), "call", 200, func(_ context.Context, _, value string) (string, error) {
+				calls.Add(1)
+				time.Sleep(100 * time.Millisecond) // the work
+				return value, nil
+			}).To(out)
+		}, streams.ExactlyOnce())
+		wait.NoError(e, func() error { return expect(e.committed(0) > 0, "nothing is committed after %d calls", calls.Load()) })
+	})
 }
 
 func TestStuckGlobalTableIsNamed(t *testing.T) {
-	e := newEnv(t, 1, embedded.Topic("prices", 1))
-	trap := e.newTrap()
-	e.produce(record("prices", "k", "stuck"))
-	a := e.start(func(b *streams.Builder) {
-		streams.GlobalTableFrom(b, prices.WithTime(func(value string) time.Time {
-			trap.pass(value)
-			return time.Now()
-		}), "prices")
-		copyThrough(b)
-	}, stuckSoon)
-	a.awaitWait(`update global table "prices"`, "(*trap).pass")
-	a.stop()
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1, embedded.Topic("prices", 1))
+		trap := e.newTrap()
+		e.Produce(record("prices", "k", "stuck"))
+		a := e.start(func(b *streams.Builder) {
+			streams.GlobalTableFrom(b, prices.WithTime(func(value string) time.Time {
+				trap.pass(value)
+				return time.Now()
+			}), "prices")
+			copyThrough(b)
+		}, stuckSoon)
+		a.awaitWait(`update global table "prices"`, "(*trap).pass")
+		a.stop()
+	})
 }
 
 func TestTaskThatIsStuckWhileItOpensHoldsUpNoCommit(t *testing.T) {
-	e := newEnv(t, 2)
-	trap := e.newTrap()
-	opened := 0
-	a := e.start(func(b *streams.Builder) {
-		streams.ProcessValues(streams.From(b, in), "open", func(*streams.Context[string, string]) streams.Processor[string, string] {
-			if opened++; opened == 2 {
-				trap.pass("stuck")
-			}
-			return func(streams.Record[string, string]) error { return nil }
-		}).To(out)
-	}, stuckSoon, streams.SessionTimeout(time.Minute))
-	a.awaitWait("open task in/", "(*trap).pass")
-	e.produceTo(0, "x")
-	e.produceTo(1, "x")
-	wait.NoError(e, func() error { return expect(e.committed(0)+e.committed(1) == 1, "the open task has not committed") })
-	trap.open()
-	a.awaitTasks(2, 0)
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 2)
+		trap := e.newTrap()
+		opened := 0
+		a := e.start(func(b *streams.Builder) {
+			streams.ProcessValues(streams.From(b, in), "open", func(*streams.Context[string, string]) streams.Processor[string, string] {
+				if opened++; opened == 2 {
+					trap.pass("stuck")
+				}
+				return func(streams.Record[string, string]) error { return nil }
+			}).To(out)
+		}, stuckSoon, streams.SessionTimeout(time.Minute))
+		a.awaitWait("open task in/", "(*trap).pass")
+		e.produceTo(0, "x")
+		e.produceTo(1, "x")
+		wait.NoError(e, func() error { return expect(e.committed(0)+e.committed(1) == 1, "the open task has not committed") })
+		trap.open()
+		a.awaitTasks(2, 0)
+	})
 }
 
 func TestTransactionTimeoutIsNamed(t *testing.T) {
-	e := newEnv(t, 1, embedded.Config("transaction.abort.timed.out.transaction.cleanup.interval.ms", "100"))
-	a := e.start(copyThrough, streams.ExactlyOnce(), streams.SessionTimeout(time.Minute), streams.ClientOptions(kgo.TransactionTimeout(time.Second)))
-	a.awaitTasks(1, 0)
-	a.network.onRequest(func(key kmsg.Key) {
-		for key == kmsg.TxnOffsetCommit && t.Context().Err() == nil && e.transactionIsOpen() {
-			time.Sleep(10 * time.Millisecond)
-		}
+	virtual.Parallel(t, func(t *testing.T) {
+		e := newEnv(t, 1, embedded.Config("transaction.abort.timed.out.transaction.cleanup.interval.ms", "100"))
+		a := e.start(copyThrough, streams.ExactlyOnce(), streams.SessionTimeout(time.Minute), streams.ClientOptions(kgo.TransactionTimeout(time.Second)))
+		a.awaitTasks(1, 0)
+		a.network.onRequest(func(key kmsg.Key) {
+			for key == kmsg.TxnOffsetCommit && t.Context().Err() == nil && e.transactionIsOpen() {
+				time.Sleep(10 * time.Millisecond)
+			}
+		})
+		e.produceKeys(1)
+		a.awaitWait("commit after a rollback", "the transaction timed out after 1s")
+		a.awaitLog("kgo.TransactionTimeout")
 	})
-	e.produceKeys(1)
-	a.awaitWait("commit after a rollback", "the transaction timed out after 1s")
-	a.awaitLog("kgo.TransactionTimeout")
 }
 
 func (e *env) transactionIsOpen() bool {
-	listed, _ := e.admin.ListTransactions(e.Context(), nil, []string{"Ongoing"})
+	listed, _ := e.Admin.ListTransactions(e.Context(), nil, []string{"Ongoing"})
 	return slices.ContainsFunc(listed.Sorted(), func(t kadm.ListedTransaction) bool { return strings.HasPrefix(t.TxnID, "app-") })
 }
 
@@ -331,45 +348,53 @@ func (s flakySerde) Decode(data []byte) (string, error) {
 func TestStatusSaysWhatWaits(t *testing.T) {
 	t.Parallel()
 	t.Run("brokers", func(t *testing.T) {
-		e := newEnv(t, 1)
-		a := e.start(copyThrough)
-		a.awaitTasks(1, 0)
-		e.must(e.cluster.Stop())
-		b := e.start(copyThrough)
-		a.awaitWait(`read topic "in", partition 0`, "")
-		b.awaitWait("reach a broker", "dial")
-		b.stop()
-		e.must(e.cluster.Restart(t.Context()))
-		a.awaitNoWait()
+		virtual.Parallel(t, func(t *testing.T) {
+			e := newEnv(t, 1)
+			a := e.start(copyThrough)
+			a.awaitTasks(1, 0)
+			e.Must(e.Stop())
+			b := e.start(copyThrough)
+			a.awaitWait(`read topic "in", partition 0`, "")
+			b.awaitWait("reach a broker", "dial")
+			b.stop()
+			e.Must(e.Restart(t.Context()))
+			a.awaitNoWait()
+		})
 	})
 	t.Run("open transaction", func(t *testing.T) {
-		e := newEnv(t, 1)
-		upstream := e.beginTransaction("upstream", record("in", "k", "x"))
-		a := e.start(copyThrough)
-		a.awaitWait(`read topic "in", partition 0`, "a transaction is open at offset 0")
-		if a.metric("waits") == 0 {
-			t.Error("the metric has no waits")
-		}
-		e.must(upstream.EndTransaction(t.Context(), kgo.TryCommit))
-		a.awaitNoWait()
+		virtual.Parallel(t, func(t *testing.T) {
+			e := newEnv(t, 1)
+			upstream := e.beginTransaction("upstream", record("in", "k", "x"))
+			a := e.start(copyThrough)
+			a.awaitWait(`read topic "in", partition 0`, "a transaction is open at offset 0")
+			if a.metric("waits") == 0 {
+				t.Error("the metric has no waits")
+			}
+			e.Must(upstream.EndTransaction(t.Context(), kgo.TryCommit))
+			a.awaitNoWait()
+		})
 	})
 	t.Run("registry", func(t *testing.T) {
-		e := newEnv(t, 1)
-		serde := flakySerde{Serde: streams.String, down: new(atomic.Bool)}
-		serde.down.Store(true)
-		e.produceKeys(1)
-		a := e.start(func(b *streams.Builder) {
-			streams.From(b, streams.NewTopic[string, string]("in", streams.String, serde)).To(out)
+		virtual.Parallel(t, func(t *testing.T) {
+			e := newEnv(t, 1)
+			serde := flakySerde{Serde: streams.String, down: new(atomic.Bool)}
+			serde.down.Store(true)
+			e.produceKeys(1)
+			a := e.start(func(b *streams.Builder) {
+				streams.From(b, streams.NewTopic[string, string]("in", streams.String, serde)).To(out)
+			})
+			a.awaitWait("use the serde", "the registry is down")
+			serde.down.Store(false)
+			a.awaitNoWait()
 		})
-		a.awaitWait("use the serde", "the registry is down")
-		serde.down.Store(false)
-		a.awaitNoWait()
 	})
 	t.Run("another topology", func(t *testing.T) {
-		e := newEnv(t, 1)
-		old := e.start(count())
-		old.awaitTasks(1, 0)
-		e.start(copyThrough)
-		old.awaitWait("get tasks", "other topics or stores")
+		virtual.Parallel(t, func(t *testing.T) {
+			e := newEnv(t, 1)
+			old := e.start(count())
+			old.awaitTasks(1, 0)
+			e.start(copyThrough)
+			old.awaitWait("get tasks", "other topics or stores")
+		})
 	})
 }
