@@ -56,7 +56,7 @@ func TestPowerLoss(t *testing.T) {
 	for seed := first; seed < first+number(t, "SEEDS", seeds); seed++ {
 		out := runSeed(t, uint64(seed), oneIn, omission{})
 		if out.failure != "" {
-			t.Errorf("seed %d: %s", seed, out.failure)
+			t.Errorf("seed %d: %s\nrepeat with FIRST=%[1]d SEEDS=1", seed, out.failure)
 			continue
 		}
 		t.Logf("seed %d: %d records, %d of %d cuts judged", seed, out.records, out.judged, out.cuts)

@@ -5,8 +5,9 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG TARGETOS TARGETARCH VERSION
-ENV CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH
-RUN go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/moldau ./cmd/moldau && \
+ENV GOOS=$TARGETOS GOARCH=$TARGETARCH
+RUN . tools/goflags.sh && \
+    go build -ldflags "-s -w -X main.version=$VERSION" -o /out/moldau ./cmd/moldau && \
     tools/release/notices.sh >/out/THIRD_PARTY_NOTICES.txt
 
 # Alpine provides sh and nc, which health checks and the Helm chart use. The user id and the volume

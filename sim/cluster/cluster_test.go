@@ -42,7 +42,7 @@ func TestSeeds(t *testing.T) {
 		cryptotest.SetGlobalRandom(t, uint64(seed))
 		o := Run(uint64(seed), quiet())
 		if o.Violation != nil {
-			t.Errorf("seed %d: %v\n%s", seed, o.Violation, o.Trace)
+			t.Errorf("seed %d: %v\n%s\nrepeat with FIRST=%[1]d SEEDS=1", seed, o.Violation, o.Trace)
 			continue
 		}
 		t.Logf("seed %d: %v", seed, &o)

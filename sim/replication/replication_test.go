@@ -35,7 +35,7 @@ func TestSeeds(t *testing.T) {
 	for seed := first; seed < first+number(t, "SEEDS", seeds); seed++ {
 		o := Run(uint64(seed), number(t, "STEPS", steps))
 		if o.Violation != nil {
-			t.Errorf("seed %d: %v\n%s", seed, o.Violation, o.Trace)
+			t.Errorf("seed %d: %v\n%s\nrepeat with FIRST=%[1]d SEEDS=1", seed, o.Violation, o.Trace)
 			continue
 		}
 		t.Logf("seed %d: %v", seed, &o)

@@ -20,7 +20,7 @@ func TestSlips(t *testing.T) {
 			began := time.Now()
 			outcome, events, err := RunSlips(uint64(seed), strings.Fields(os.Getenv("SLIPS")), os.Getenv("VERBOSE") != "")
 			if err != nil {
-				t.Errorf("seed %d: %v; in %s after %q\n%s", seed, err, outcome.Layout, outcome.Slips, events)
+				t.Errorf("seed %d: %v; in %s after %q\n%s\nrepeat with FIRST=%[1]d SEEDS=1", seed, err, outcome.Layout, outcome.Slips, events)
 				return
 			}
 			t.Logf("seed %d, %v, %d virtual seconds", seed, outcome, int(time.Since(began).Seconds()))

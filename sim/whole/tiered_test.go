@@ -31,7 +31,7 @@ func runCovering(t *testing.T, seeds int, run func(seed uint64, loud bool) (Cove
 		var err error
 		synctest.Test(t, func(*testing.T) { covered, events, err = run(uint64(seed), os.Getenv("VERBOSE") != "") })
 		if err != nil {
-			t.Errorf("seed %d: %v\n%s", seed, err, events)
+			t.Errorf("seed %d: %v\n%s\nrepeat with FIRST=%[1]d SEEDS=1", seed, err, events)
 			continue
 		}
 		t.Logf("seed %d, on whole nodes, %v", seed, covered)

@@ -47,7 +47,7 @@ func TestSeeds(t *testing.T) {
 		began := time.Now()
 		o := runSeed(t, seed, Options{Power: seed%2 == 0, Lasts: time.Duration(minutes) * time.Minute})
 		if o.Violation != nil {
-			t.Errorf("seed %d: %v\n%s", seed, o.Violation, o.Trace)
+			t.Errorf("seed %d: %v\n%s\nrepeat with FIRST=%[1]d SEEDS=1", seed, o.Violation, o.Trace)
 			continue
 		}
 		t.Logf("seed %d, %v: %v", seed, time.Since(began).Round(time.Millisecond), &o)

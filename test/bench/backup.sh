@@ -16,7 +16,7 @@ out=$root/test/bench/results/backup bench=$root/bin/bench
 need_room $((5 + 3 * (mb > cpu_mb ? mb : cpu_mb) / 1000)) MB "$mb"
 rm -rf "$out" && mkdir -p "$out"
 build_moldau
-(cd "$root/test/bench" && CGO_ENABLED=0 go build -trimpath -o "$bench" .)
+(cd "$root/test/bench" && go build -o "$bench" .)
 
 call() { "$bench" "$@" -brokers "127.0.0.1:$port" -timeout 30m; }
 # With -records, -duration only decides how much free memory is touched first.

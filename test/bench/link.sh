@@ -21,7 +21,7 @@ need_room $((5 + 4 * mb / 1000)) MB "$mb"
 build_moldau
 
 if [ "${1:-}" != isolated ]; then
-  (cd "$root/test/bench" && CGO_ENABLED=0 go build -trimpath -o "$bench" .)
+  (cd "$root/test/bench" && go build -o "$bench" .)
   "$kafka" install >/dev/null
   if [[ $parts == *far* ]]; then
     alone=(setpriv --pdeathsig KILL unshare --net --pid --fork --kill-child --mount-proc)

@@ -15,7 +15,7 @@ out=$root/test/bench/results/move bench=$root/bin/bench
 need_room $((10 + mb / 250)) MB "$mb"
 rm -rf "$out" && mkdir -p "$out"
 build_moldau
-(cd "$root/test/bench" && CGO_ENABLED=0 go build -trimpath -o "$bench" .)
+(cd "$root/test/bench" && go build -o "$bench" .)
 
 call() { "$bench" "$@" -brokers "127.0.0.1:$port,127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2))" -pid "$broker_pids"; }
 

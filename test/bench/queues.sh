@@ -14,7 +14,7 @@ out=$root/test/bench/results/queues bench=$root/bin/bench
 need_room $((5 + mb / 200)) MB "$mb"
 rm -rf "$out" && mkdir -p "$out"
 build_moldau
-(cd "$root/test/bench" && CGO_ENABLED=0 go build -trimpath -o "$bench" .)
+(cd "$root/test/bench" && go build -o "$bench" .)
 
 run() { # SIZE WORKERS FLAGS...
   "$bench" queue -topic "jobs-$1" -size "$1" -fill "$mb" -workers "$2" "${@:3}"

@@ -16,7 +16,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 # has only a loopback device, where a broker can listen on 0.0.0.0 without being reachable.
 if [ -z "${BENCH_ISOLATED:-}" ]; then
   [ -n "${BROKER_BIN:-}" ] || make -s -C "$here/../.." build
-  (cd "$here" && CGO_ENABLED=0 go build -trimpath -o ../../bin/bench .)
+  (cd "$here" && go build -o ../../bin/bench .)
   "$here/../harness/kafka/kafka.sh" install >/dev/null
   export BROKER_BIN=${BROKER_BIN:-$here/../../bin/moldau} BENCH_ISOLATED=no
   isolate=(unshare --net)

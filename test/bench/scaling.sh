@@ -13,7 +13,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 # Build first. Then restart in namespaces of our own, which end with the script.
 if [ -z "${BENCH_ISOLATED:-}" ]; then
   [ -n "${BROKER_BIN:-}" ] || make -s -C "$here/../.." build
-  (cd "$here" && CGO_ENABLED=0 go build -trimpath -o ../../bin/bench .)
+  (cd "$here" && go build -o ../../bin/bench .)
   if ! unshare --net --mount tc qdisc add dev lo root tbf rate 1mbit burst 64k latency 10ms; then
     echo "scaling.sh: cannot cap a link; this needs root, iproute2, network namespaces and the kernel's tbf queue" >&2
     exit 1

@@ -48,7 +48,7 @@ build_moldau
 export BROKER_BIN=$moldau
 if [ -z "${BENCH_BIN:-}" ]; then
   BENCH_BIN=$root/bin/bench
-  (cd "$here" && CGO_ENABLED=0 go build -trimpath -o "$BENCH_BIN" .)
+  (cd "$here" && go build -o "$BENCH_BIN" .)
 fi
 [[ $sides != *kafka* ]] || "$kafka" install >/dev/null
 trap 'status=$?; remove_cap; finish $status' EXIT

@@ -16,7 +16,7 @@ out=$root/test/bench/results/tiered bench=$root/bin/bench
 need_room $((5 + mb * (3 + 2 * rounds + 2 * ${WARMUP:-2}) / 1000)) MB "$mb"
 rm -rf "$out" && mkdir -p "$out"
 build_moldau
-(cd "$root/test/bench" && CGO_ENABLED=0 go build -trimpath -o "$bench" .)
+(cd "$root/test/bench" && go build -o "$bench" .)
 
 # Apart from the first and the two for Kafka's metadata topic, these settings only shorten waits.
 tiered="remote.log.storage.system.enable=true

@@ -6,7 +6,7 @@ source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19262}
 build_moldau
 (cd "$root/test/bench" && go build -o "$work/bench" .)
-command -v strace >/dev/null || packages strace
+needs strace
 start_moldau "$work/broker" "$port"
 "$work/bench" reqs -brokers "127.0.0.1:$port" -api produce -topic raw -records 1000 -requests 100 >/dev/null
 strace -f -c -o "$work/calls" -e trace=sendfile,splice,read,pread64,write,writev -p "$broker_pid" 2>/dev/null &

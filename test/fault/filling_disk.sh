@@ -10,7 +10,7 @@ source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19392}
 unshare --mount true || die "file systems of its own need root and mount namespaces"
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault)
+(cd "$root" && go build -o "$work/run" ./test/fault)
 
 fill() { # BROKERS FILLER
   local dir=$work/$1-$2 id

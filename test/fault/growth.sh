@@ -14,7 +14,7 @@ source "$(dirname "$0")/../harness/lib.sh"
 source "$root/test/fault/rolling/clients.sh"
 port=${PORT:-19392}
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault)
+(cd "$root" && go build -o "$work/run" ./test/fault)
 
 applications=(-with "franz-go-transactional=env TRANSACTIONAL=true $work/run -application")
 for client in ${CLIENTS-java librdkafka}; do

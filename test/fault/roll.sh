@@ -9,7 +9,7 @@ source "$(dirname "$0")/../harness/lib.sh"
 source "$root/test/fault/rolling/clients.sh"
 port=${PORT:-19392}
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault)
+(cd "$root" && go build -o "$work/run" ./test/fault)
 
 applications=()
 for client in ${CLIENTS-java librdkafka}; do

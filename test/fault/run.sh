@@ -17,7 +17,7 @@ source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19392} results=${RESULTS:-$root/test/fault/results} schedules=${SCHEDULES:-0}
 limit=${LIMIT:-$([ "$schedules" = 0 ] && echo 30m || echo 5h)}
 build_moldau
-(cd "$root" && go test -tags fault ./internal/storage/vfs >&2 && CGO_ENABLED=0 go build -tags fault -o "$work/faulty" ./cmd/moldau && go build -o "$work/run" ./test/fault)
+(cd "$root" && go test -tags fault ./internal/storage/vfs >&2 && go build -tags fault -o "$work/faulty" ./cmd/moldau && go build -o "$work/run" ./test/fault)
 code=(cmd internal go.mod go.sum test/fault test/harness/history test/harness/load test/harness/nodes test/harness/pipeline)
 commit=$(git -C "$root" log -1 --format=%h --abbrev=10 -- "${code[@]}")
 git -C "$root" diff --quiet HEAD -- "${code[@]}" || commit+="+$(git -C "$root" diff HEAD -- "${code[@]}" | sha256sum | cut -c1-7)"
@@ -29,8 +29,8 @@ done
 
 alone=(setpriv --pdeathsig KILL unshare --net --mount --pid --fork --kill-child --mount-proc)
 networked() { # whether this machine permits a network of our own
-  [ "${LINKS:-}" != no ] && [ "$(id -u)" = 0 ] && command -v ip nsenter setpriv unshare >/dev/null || return
-  command -v nft >/dev/null || apt-get install -y -qq --no-install-recommends nftables >/dev/null 2>&1 || return
+  [ "${LINKS:-}" != no ] && [ "$(id -u)" = 0 ] && command -v nsenter setpriv unshare >/dev/null || return
+  needs ip nft
   "${alone[@]}" sh -c 'ip link add name wire type bridge && [ -c /dev/net/tun ] && nft list tables' >/dev/null 2>&1
 }
 run=("$work/run") where=()

@@ -9,11 +9,11 @@ set -euo pipefail
 source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19392}
 alone=(setpriv --pdeathsig KILL unshare --net --mount --pid --fork --kill-child --mount-proc)
-command -v nft >/dev/null || apt-get install -y -qq --no-install-recommends nftables >/dev/null 2>&1 || true
+needs root ip nft
 "${alone[@]}" sh -c 'ip link add name wire type bridge && [ -c /dev/net/tun ] && nft list tables' ||
   die "sites need root, ip, nft, /dev/net/tun and network namespaces"
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault)
+(cd "$root" && go build -o "$work/run" ./test/fault)
 
 # Each consumer's fetches wait for 5 s, so a record that arrives sooner has ended that wait.
 consumers=(-with "franz-go=$work/run -rack-consumer {brokers} {topic} {rack}")
@@ -27,7 +27,7 @@ for client in ${CLIENTS-java librdkafka}; do
         --formatter-property print.partition=true --formatter-property print.offset=true --formatter-property print.value=false"
       ;;
     librdkafka)
-      command -v kcat >/dev/null || die "kcat is not installed; install it, or set CLIENTS=java"
+      needs kcat
       command='kcat -C -E -u -q -b {brokers} -t {topic} -o beginning -X client.rack={rack} -X fetch.wait.max.ms=5000 -f Partition:%p\tOffset:%o\n'
       ;;
     *) die "unknown client $client; the clients are java and librdkafka" ;;

@@ -9,7 +9,7 @@
 set -euo pipefail
 source "$(dirname "$0")/../harness/lib.sh"
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault)
+(cd "$root" && go build -o "$work/run" ./test/fault)
 status=0
 "$work/run" -moldau "$moldau" -dir "$work" -port "${PORT:-19392}" -seed "${SEED:-1}" -slips "${N:-8}" -scenarios "${SLIPS:-}" || status=$?
 [ "$status" = 0 ] || KEEP=1

@@ -10,7 +10,7 @@ source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19392}
 unshare --mount true || die "a file system of its own needs root and mount namespaces"
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault)
+(cd "$root" && go build -o "$work/run" ./test/fault)
 mkdir "$work/node1" "$work/bucket"
 KAFKA_CONF="remote.log.storage.system.enable=true
 remote.storage.url=file://$work/bucket

@@ -12,7 +12,7 @@ source "$(dirname "$0")/../harness/lib.sh"
 source "$root/test/harness/s3.sh"
 port=${PORT:-19392}
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault)
+(cd "$root" && go build -o "$work/run" ./test/fault)
 prepare_s3 $((port + 10))
 
 readers=(-with "franz-go=$work/run -tiered-reader {brokers} {topic}")
@@ -24,7 +24,7 @@ for client in ${CLIENTS-java librdkafka}; do
         --formatter-property print.partition=true --formatter-property print.offset=true"
       ;;
     librdkafka)
-      command -v kcat >/dev/null || die "kcat is not installed; install it, or set CLIENTS=java"
+      needs kcat
       command='kcat -C -E -u -q -b {brokers} -t {topic} -o beginning -X isolation.level=read_committed -X check.crcs=true -f Partition:%p\tOffset:%o\t%s\n'
       ;;
     *) die "unknown client $client; the clients are java and librdkafka" ;;

@@ -10,7 +10,7 @@ set -euo pipefail
 source "$(dirname "$0")/../harness/lib.sh"
 port=${PORT:-19392}
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault)
+(cd "$root" && go build -o "$work/run" ./test/fault)
 BROKER_CONF="offsets.topic.num.partitions=4
 transaction.state.log.num.partitions=4
 min.insync.replicas=2

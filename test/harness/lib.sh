@@ -1,4 +1,5 @@
 # What the suites' scripts share. Source it from a script that has set -euo pipefail.
+# It includes tools/goflags.sh and needs.sh.
 #   root          the repository
 #   work          a directory of this run, removed at its end (KEEP=1 keeps it)
 #   build_moldau  sets moldau to the binary: BROKER_BIN if that is set, else built from this tree
@@ -15,19 +16,11 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 kafka=$root/test/harness/kafka/kafka.sh
 work=$(mktemp -d "${TMPDIR:-/tmp}/moldau-test.XXXXXX")
 started=()
-# Go caches builds with and without -trimpath apart, and the Makefile builds with it.
-if command -v go >/dev/null; then
-  GOFLAGS="$(go env GOFLAGS) -trimpath"
-  export GOFLAGS
-fi
+source "$root/tools/goflags.sh"
+source "$root/test/harness/needs.sh"
 
 say() { printf '%s\n' "$*" >&2; }
 die() { say "$(basename "$0"): $*"; exit 1; }
-packages() { # DEBIAN-PACKAGE...: installs what is missing
-  dpkg -s "$@" >/dev/null 2>&1 && return
-  local sudo=''; [ "$(id -u)" = 0 ] || sudo=sudo
-  $sudo apt-get install -y -qq --no-install-recommends "$@" || { $sudo apt-get update -qq; $sudo apt-get install -y -qq --no-install-recommends "$@"; }
-}
 
 need_room() { # GB NAME VALUE
   local free
@@ -51,7 +44,7 @@ build_moldau() {
   moldau=${BROKER_BIN:-}
   if [ -z "$moldau" ]; then
     moldau=$root/bin/moldau
-    (cd "$root" && CGO_ENABLED=0 go build -o "$moldau" ./cmd/moldau) # as it is released
+    (cd "$root" && go build -o "$moldau" ./cmd/moldau)
   fi
 }
 

@@ -41,7 +41,7 @@ follow() { # EXAMPLE BROKER
 build_moldau
 mkdir "$work/bin"
 ln -s "$moldau" "$work/bin/moldau"
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/bin" "${examples[@]/#/./examples/}")
+(cd "$root" && go build -o "$work/bin" "${examples[@]/#/./examples/}")
 export PATH=$work/bin:$PATH MOLDAU_BROKERS=127.0.0.1:$port MOLDAU_REGISTRY_URL=http://127.0.0.1:$registry_port LC_ALL=C
 for broker in ${BROKERS:-moldau kafka}; do
   "start_$broker" "$work/$broker" "$port"

@@ -8,7 +8,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 umask 022
-export LC_ALL=C TZ=UTC CGO_ENABLED=0
+source tools/goflags.sh
+export LC_ALL=C TZ=UTC
 
 supported=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64)
 
@@ -56,7 +57,7 @@ build() { # OS/ARCH
   local name=moldau_${version}_${GOOS}_$GOARCH
   echo "building $name"
   mkdir -p "$stage/$name"
-  go build -trimpath -buildvcs=auto -ldflags "-s -w -X main.version=$version" -o "$stage/$name/" ./cmd/moldau
+  go build -buildvcs=auto -ldflags "-s -w -X main.version=$version" -o "$stage/$name/" ./cmd/moldau
   tools/release/notices.sh >"$stage/$name/THIRD_PARTY_NOTICES.txt"
   install -m 644 README.md CHANGELOG.md "$stage/$name"
   archive "$name"

@@ -3,7 +3,8 @@
 # fails if a module has none. It is POSIX sh, because the Dockerfile runs it on Alpine.
 set -eu
 cd "$(dirname "$0")/../.."
-export LC_ALL=C CGO_ENABLED=0
+. tools/goflags.sh
+export LC_ALL=C
 
 # A package may have a licence of its own, so this looks in each directory up to its module's root.
 licence_files() { # MODULE_DIRECTORY PACKAGE_DIRECTORY

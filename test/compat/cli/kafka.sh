@@ -6,7 +6,7 @@ source "$(dirname "$0")/../../harness/lib.sh"
 
 port=${PORT:-26900}
 cd "$root"
-CGO_ENABLED=0 go test -trimpath -tags invariants -c -o "$work/cli.test" ./internal/cli
+go_test -c -o "$work/cli.test" ./internal/cli
 KAFKA_CONF="group.initial.rebalance.delay.ms=0
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:ANONYMOUS" start_kafka "$work/kafka" "$port"

@@ -7,7 +7,6 @@ note() { local client=$1; shift; echo "- $*" >>"$results/$client.notes"; } # CLI
 fetched() { # TOPIC: everything in it, as the judge reads it
   timeout 300 kcat -C -b "$bootstrap" -t "$1" -o beginning -e -q -X check.crcs=true -X fetch.message.max.bytes=2097152 -f "$("$judge" format)"
 }
-needs() { command -v "$1" >/dev/null || packages "$2"; } # COMMAND DEBIAN-PACKAGE
 java_home() { # the directory of java and javac
   local java; java=$(ls /usr/lib/jvm/temurin-*/bin/java 2>/dev/null | tail -1 || true)
   dirname "$(readlink -f "${java:-$(command -v java)}")"
@@ -168,7 +167,7 @@ client_kafka_go() {
   note kafka-go "segmentio/kafka-go reads empty keys and values as null. Other clients read its records correctly."
 }
 client_confluent_kafka_go() {
-  needs gcc gcc
+  needs gcc
   export CGO_ENABLED=1
   local consumer_protocol=yes undisturbed=""
   librdkafka_keeps_leaders confluent-kafka-go
@@ -229,7 +228,7 @@ client_platformatic() {
 
 client_rdkafka() {
   name rdkafka "rdkafka 0.39.0 (Rust)"
-  needs cmake cmake; needs g++ g++
+  needs cmake g++
   packages libssl-dev libcurl4-openssl-dev
   (cd "$here/rust" && CARGO_TARGET_DIR=$cache/rust nice cargo build -q --release --locked -j1)
   local consumer_protocol=yes undisturbed=""
@@ -239,7 +238,7 @@ client_rdkafka() {
 
 client_kcat() {
   name kcat "kcat (librdkafka)"
-  needs kcat kcat
+  needs kcat
   name kcat "$(kcat -V 2>/dev/null | sed -n 's/.*Version \([^ ]*\) .*librdkafka \([^ ]*\).*/kcat \1 (librdkafka \2)/p')"
   transactions kcat kcat_verbs
   if only_transactions; then return; fi

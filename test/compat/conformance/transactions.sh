@@ -21,7 +21,7 @@ transactions() { # CLIENT COMMAND...
 # aborted records reached the log, and that another client sees the same records at the same offsets.
 check_transactions() { # CLIENT COMMAND...
   local topic=$run-$1-transactions out=$work/$1.committed; shift
-  needs kcat kcat
+  needs kcat
   "$work/kgo" create "$bootstrap" "$topic"
   "$work/kgo" ready "$bootstrap" "$topic"
   limited "$@" transact "$bootstrap" "$topic"

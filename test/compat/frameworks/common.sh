@@ -17,11 +17,7 @@ export KAFKA_CONF=$'log.roll.ms=2000\nlog.cleaner.backoff.ms=1000\nlog.cleaner.m
 export BROKER_CONF=$KAFKA_CONF
 mkdir -p "$cache"
 
-install() { # PACKAGE: of Debian
-  local sudo=''; [ "$(id -u)" = 0 ] || sudo=sudo
-  $sudo apt-get install -y -qq --no-install-recommends "$1" >&2 || { $sudo apt-get update -qq; $sudo apt-get install -y -qq --no-install-recommends "$1" >&2; }
-}
-command -v kcat >/dev/null || install kcat
+needs kcat
 "$kafka" install >/dev/null
 
 # These runs are too short to repay the optimizing compiler or a concurrent collector.

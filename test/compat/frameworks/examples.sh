@@ -13,7 +13,7 @@ languages=("$@"); [ $# -gt 0 ] || languages=(go java python)
 build() { # LANGUAGE
   case $1 in
     go)
-      (cd "$root" && CGO_ENABLED=0 go build -o "$work/uppercase" ./examples/transactions/go)
+      (cd "$root" && go build -o "$work/uppercase" ./examples/transactions/go)
       program=("$work/uppercase") ;;
     java)
       build_java "$examples/java/pom.xml" "$examples/java/src/main/java/Uppercase.java"

@@ -25,7 +25,7 @@ export PATH=$work/bin:$PATH MOLDAU_BROKERS=$bootstrap
 for language in "${languages[@]}"; do
   case $language in
     go)
-      (cd "$root" && CGO_ENABLED=0 go build -o "$work/mailer" ./examples/jobs/go)
+      (cd "$root" && go build -o "$work/mailer" ./examples/jobs/go)
       program=("$work/mailer") ;;
     java)
       build_java "$example/java/pom.xml" "$example/java/src/main/java/Mailer.java"

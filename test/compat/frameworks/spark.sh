@@ -11,7 +11,7 @@ java_17() { ls -d /usr/lib/jvm/*17* 2>/dev/null | head -1 || true; } # Spark 4.0
 
 install_spark() {
   java_home=$(java_17)
-  [ -n "$java_home" ] || { install openjdk-17-jre-headless; java_home=$(java_17); }
+  [ -n "$java_home" ] || { packages openjdk-17-jre-headless; java_home=$(java_17); }
   [ -f "$cache/spark/.done" ] && return
   rm -rf "$cache/spark"
   python3 -m venv "$cache/spark"

@@ -12,7 +12,7 @@ if [ -z "${SKIP_KAFKA:-}" ]; then
   KAFKA_CONF=$settings$'\n'$reporter start_kafka "$work/kafka" "$port"
   flags=()
   [ "${1:-}" != record ] || flags=(-record)
-  ORACLE_REFERENCE=1 MOLDAU_SECURED_BOOTSTRAP=127.0.0.1:$port go test -count=1 -v ./test/compat/oracle -run AuthorizationMatrix "${flags[@]}"
+  ORACLE_REFERENCE=1 MOLDAU_SECURED_BOOTSTRAP=127.0.0.1:$port go_test -count=1 -v ./test/compat/oracle -run AuthorizationMatrix "${flags[@]}"
   stop_broker "$broker_pid"
 fi
 

@@ -6,7 +6,7 @@ source "$(dirname "$0")/../../harness/lib.sh"
 source "$root/test/compat/oracle/reporter.sh"
 port=${PORT:-19942}
 cd "$root"
-go test -c -o "$work/oracle.test" ./test/compat/oracle
+go_test -c -o "$work/oracle.test" ./test/compat/oracle
 cd test/compat/oracle
 mode=${1:-record}
 export ORACLE_REFERENCE=1

@@ -9,4 +9,4 @@ port=${PORT:-19932}
 build_moldau
 start_moldau "$work/broker" "$port"
 cd "$root"
-MOLDAU_BOOTSTRAP=127.0.0.1:$port go test -count=1 -v ./test/compat/oracle
+MOLDAU_BOOTSTRAP=127.0.0.1:$port go_test -count=1 -v ./test/compat/oracle

@@ -15,4 +15,4 @@ CP="$work/plugin/*" KAFKA_CONF=$settings KAFKA_HEAP=512M start_kafka "$work/kafk
 
 flags=()
 [ "${1:-}" != record ] || flags=(-record)
-ORACLE_REFERENCE=1 MOLDAU_TIERED_BOOTSTRAP=127.0.0.1:$port go test -count=1 -v ./test/compat/oracle -run TieredStorage "${flags[@]}"
+ORACLE_REFERENCE=1 MOLDAU_TIERED_BOOTSTRAP=127.0.0.1:$port go_test -count=1 -v ./test/compat/oracle -run TieredStorage "${flags[@]}"

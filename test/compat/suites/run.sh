@@ -91,7 +91,7 @@ run_tests() {
     return
   fi
   mkdir "$work/$suite.dir"
-  (cd "$module" && go test -c -o "$work/$suite.test" "$package")
+  (cd "$module" && CGO_ENABLED=1 go test -c -o "$work/$suite.test" "$package")
   cd "$work/$suite.dir"
   echo "$testconf" >testconf.json
   "$work/$suite.test" -test.v -test.timeout 25m -test.run "$tests" -test.skip "$skip"

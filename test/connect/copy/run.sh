@@ -37,5 +37,5 @@ esac
 build_moldau
 BROKER_CONF=$'group.initial.rebalance.delay.ms=0\ngroup.min.session.timeout.ms=1000\noffsets.topic.num.partitions=2\ntransaction.state.log.num.partitions=2\nlog.ack.durability=os' \
   start_moldau "$work" "$port"
-CGO_ENABLED=0 go test -trimpath -tags invariants,manual -timeout 3h -count=1 -v . \
+go_test_with manual -timeout 3h -v . \
   -moldau "$moldau" -dir "$work" -port "$port" -source "$product" "${flags[@]}" "${@:2}" || { KEEP=1; exit 1; }

@@ -9,7 +9,7 @@ set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-20392}
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/fire" ./test/connect/fire)
+(cd "$root" && go build -o "$work/fire" ./test/connect/fire)
 
 BROKER_CONF=$'min.insync.replicas=2\noffsets.topic.num.partitions=4\ntransaction.state.log.num.partitions=4' \
   cluster_properties "$work" "$port"

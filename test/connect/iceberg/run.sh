@@ -30,5 +30,5 @@ if [ -n "$on_s3" ]; then
 fi
 BROKER_CONF=$'min.insync.replicas=2\ngroup.initial.rebalance.delay.ms=0\noffsets.topic.num.partitions=3\ntransaction.state.log.num.partitions=3' \
   cluster_properties "$work" "$port"
-CGO_ENABLED=0 go test -tags invariants,manual -timeout 3h -count=1 -v . \
+go_test_with manual -timeout 3h -v . \
   -moldau "$moldau" -dir "$work" -port "$port" -on-s3 "$on_s3" "${flags[@]}" "${@:2}" || { KEEP=1; exit 1; }

@@ -11,7 +11,7 @@ source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-20392}
 source_port=$port target_port=$((port + 1)) link_port=$((port + 2)) linked_port=$((port + 3)) rest_port=$((port + 4))
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/mirror" ./test/connect/mirror)
+(cd "$root" && go build -o "$work/mirror" ./test/connect/mirror)
 suite=("$work/mirror" -source "127.0.0.1:$source_port" -target "127.0.0.1:$target_port" -rest "127.0.0.1:$rest_port" -dir "$work" -moldau "$moldau")
 
 case ${1:-} in

@@ -6,10 +6,11 @@
 # -run EqualDebeziums -record first runs Debezium, which needs a JDK and Maven, and rewrites its recordings.
 set -euo pipefail
 cd "$(dirname "$0")"
+source ../../../tools/goflags.sh
 ../servers/install.sh mariadb
 [[ $* == */mariadb ]] || MYSQL_BIN=${MYSQL_BIN:-$(../servers/mysql-bin.sh "${MYSQL_VERSION:-8.4}")}
 export MYSQL_BIN
 if [ $# = 0 ]; then
-  CGO_ENABLED=0 go test -trimpath -tags invariants,manual -count=1 ../../../connect/mysql/internal/types
+  go_test_with manual ../../../connect/mysql/internal/types
 fi
-CGO_ENABLED=0 exec go test -trimpath -tags invariants,manual -timeout 30m -count=1 -parallel 2 . "$@"
+go_test_with manual -timeout 30m -parallel 2 . "$@"

@@ -53,7 +53,7 @@ start_secured_hdfs() {
 
 case $suite in
   s3) start_s3; tests=^TestS3 ;;
-  stores) start_s3; cd "$root"; go test -tags invariants,manual -count=1 -v -run ^TestServer ./internal/storage/objstore/s3store "${flags[@]}" "${@:2}"; exit ;;
+  stores) start_s3; cd "$root"; go_test_with manual -v -run ^TestServer ./internal/storage/objstore/s3store "${flags[@]}" "${@:2}"; exit ;;
   memory) start_s3; tests=^TestMemory ;;
   bench) start_s3; tests=^TestBench ;;
   hdfs) install_python pyspark==4.0.0; start_hdfs; tests=^TestHDFS ;;
@@ -66,4 +66,4 @@ case $suite in
 esac
 build_moldau
 cd "$here"
-CGO_ENABLED=0 go test -tags invariants,manual -timeout 20m -count=1 -v -run "$tests" . -moldau "$moldau" "${flags[@]}" "${@:2}"
+go_test_with manual -timeout 20m -v -run "$tests" . -moldau "$moldau" "${flags[@]}" "${@:2}"

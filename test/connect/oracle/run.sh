@@ -13,5 +13,5 @@ esac
 
 javac -proc:none -d "$work/classes" -cp "$("$kafka" install)/*" "$here"/java/*.java
 cd "$here"
-CP=$work/classes CGO_ENABLED=0 go test -tags invariants -count=1 -v . \
+CP=$work/classes go_test -count=1 -v . \
   -kafka "$kafka" -rewrite="$rewrite" -cases "${CASES:-2500}" -seed "${SEED:-$RANDOM}"

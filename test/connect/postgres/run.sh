@@ -4,6 +4,7 @@
 # PG_VERSION=18 takes that version from conda-forge, which needs micromamba. PG_BIN names installed programs.
 set -euo pipefail
 cd "$(dirname "$0")"
+source ../../../tools/goflags.sh
 ../servers/install.sh postgres
 if [ -n "${PG_VERSION:-}" ]; then
   PG_BIN=$(../servers/postgres-bin.sh "$PG_VERSION")
@@ -13,4 +14,4 @@ flags=("$@")
 if [ "${1:-}" = -record ]; then
   flags=(-run Debezium -record "${@:2}")
 fi
-CGO_ENABLED=0 exec go test -trimpath -tags invariants,manual -timeout 20m -count=1 -parallel 6 . "${flags[@]}"
+go_test_with manual -timeout 20m -parallel 6 . "${flags[@]}"

@@ -3,8 +3,9 @@
 # MySQL comes from conda-forge, which needs micromamba, unless MYSQL_BIN names installed programs.
 set -euo pipefail
 cd "$(dirname "$0")"
+source ../../../tools/goflags.sh
 ../servers/install.sh postgres
 ../servers/install.sh mariadb
 MYSQL_BIN=${MYSQL_BIN:-$(../servers/mysql-bin.sh 8.4)}
 export MYSQL_BIN
-CGO_ENABLED=0 exec go test -trimpath -tags invariants,manual -timeout 20m -count=1 -parallel 4 . "$@"
+go_test_with manual -timeout 20m -parallel 4 . "$@"

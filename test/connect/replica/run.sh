@@ -30,5 +30,5 @@ elif [ "${1:-}" = -snapshot ]; then
 fi
 BROKER_CONF=$'group.initial.rebalance.delay.ms=0\noffsets.topic.num.partitions=2\ntransaction.state.log.num.partitions=2\n'$durability \
   moldau_properties "$work" "$port"
-CGO_ENABLED=0 go test -trimpath -tags invariants,manual -timeout 30m -count=1 -v . \
+go_test_with manual -timeout 30m -v . \
   -moldau "$moldau" -dir "$work" -port "$port" "${flags[@]}" "$@" || { KEEP=1; exit 1; }

@@ -21,4 +21,4 @@ until [ -s "$ports" ]; do
 done
 
 cd "$here"
-CGO_ENABLED=0 go test -tags invariants,manual -count=1 -v . -moldau "$moldau" -opensearch "http://$(head -1 "$ports")" "$@"
+go_test_with manual -v . -moldau "$moldau" -opensearch "http://$(head -1 "$ports")" "$@"

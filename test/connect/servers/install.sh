@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # install.sh SERVER... installs the servers that are missing, from Debian's packages.
 set -euo pipefail
+source "$(dirname "$0")/../../harness/needs.sh"
 for server in "$@"; do
   case $server in
     postgres) command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || package=postgresql ;;
@@ -9,8 +10,7 @@ for server in "$@"; do
     *) echo "install.sh: unknown server $server" >&2; exit 2 ;;
   esac
   if [ -n "${package:-}" ]; then
-    apt-get update -qq
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $package
+    packages $package
     if [ "$server" = postgres ]; then # Debian starts a cluster, now and at each boot
       service postgresql stop
       for file in /etc/postgresql/*/main/start.conf; do [ ! -f "$file" ] || echo manual >"$file"; done

@@ -5,6 +5,7 @@
 # With "-run '^$' -bench Inserts" it compares the sink's inserts with COPY instead.
 set -euo pipefail
 cd "$(dirname "$0")"
+source ../../../tools/goflags.sh
 ../servers/install.sh postgres
 ../servers/install.sh mariadb
 if [ -n "${PG_VERSION:-}" ]; then
@@ -15,4 +16,4 @@ if [ -n "${MYSQL_VERSION:-}" ]; then
   MYSQL_BIN=$(../servers/mysql-bin.sh "$MYSQL_VERSION")
   export MYSQL_BIN
 fi
-CGO_ENABLED=0 exec go test -trimpath -tags invariants,manual -timeout 20m -count=1 -parallel 4 . "$@"
+go_test_with manual -timeout 20m -parallel 4 . "$@"

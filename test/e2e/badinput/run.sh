@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # run.sh gives a Moldau broker what it should refuse: on the socket, in its directories, in its configuration, on a full
 # disk, and 10,000 idle connections. Each start that must fail gives one clear message and exit status 1 and touches no
-# data. About 2 min. PORT: 19892 and up. CONNS: 10000. The full disk needs root (a tmpfs); without it that part is skipped.
+# data. About 2 min. PORT: 19892 and up. CONNS: 10000. The full disk needs root, for a tmpfs.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-19892} failed=0
@@ -36,7 +36,7 @@ python3 -c 'import json,sys; e=json.load(open(sys.argv[1]))["extra"]; print("ok 
   bad "idle connections: more than 200 MB"
 
 echo "## Users with few rights"
-(cd "$root" && MOLDAU=$moldau PORT=$((port + 4)) go test -tags manual -count=1 -v ./test/e2e/badinput) || bad "the memory budget, or an administrator's share"
+(cd "$root" && MOLDAU=$moldau PORT=$((port + 4)) go_test_with manual -v ./test/e2e/badinput) || bad "the memory budget, or an administrator's share"
 
 echo "## At the start"
 config=$work/socket/server.properties
@@ -90,6 +90,6 @@ if [ "$(id -u)" = 0 ] && mkdir -p "$work/full/node1" && mount -t tmpfs -o size=$
   "$work/bench" produce -brokers "127.0.0.1:$((port + 3))" -topic full -records 10 >"$work/full.json" && ok "and it can be written to" || bad "after a restart the topic cannot be written to"
   stop_broker "$broker_pid"
 else
-  echo "skipped: needs root and a tmpfs"
+  bad "the full disk needs root, and the right to mount a tmpfs"
 fi
 exit "$failed"

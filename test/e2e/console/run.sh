@@ -112,7 +112,7 @@ suite_kafka() {
 }
 
 for suite in "${suites[@]}"; do declare -F "suite_$suite" >/dev/null || die "there is no suite $suite; the head of this script lists them"; done
-command -v npm >/dev/null || die "install Node.js 20.19 or later, with npm"
+needs node
 packages chromium-headless-shell # it has no window to draw, and so takes far less CPU than chromium
 build_moldau
 mkdir "$work/bin"

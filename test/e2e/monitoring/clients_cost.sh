@@ -12,7 +12,7 @@ metric() { curl -fsS "http://$http/metrics" | awk -v name="$1" 'index($1, name) 
 pushes() { metric 'moldau_request_duration_seconds_count{api="PushTelemetry"'; }
 
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/pushers" ./test/e2e/monitoring/pushers)
+(cd "$root" && go build -o "$work/pushers" ./test/e2e/monitoring/pushers)
 BROKER_CONF=http.listener=$http start_moldau "$work/node" "$port"
 "$moldau" clients subscribe all --metrics '*' --interval "${interval}s" -b "$brokers" >/dev/null
 "$work/pushers" "$brokers" "$clients" &

@@ -9,7 +9,7 @@ port=${PORT:-19740}
 url=http://127.0.0.1:$((port + 10)) brokers=127.0.0.1:$port bench=${BENCH_BIN:-$work/bench} SECONDS_PER_RUN=5 DISK=$work
 BROKER_CONF=$'http.pprof.enable=true\nlog.ack.durability=os\nhttp.listener='${url#http://}
 build_moldau
-[ -x "$bench" ] || (cd "$root/test/bench" && CGO_ENABLED=0 go build -trimpath -o "$bench" .)
+[ -x "$bench" ] || (cd "$root/test/bench" && go build -o "$bench" .)
 
 # The functions that run only for metrics.
 metrics_code='internal/broker/metrics|prometheus|Exchange..complete|Server..uptime|Traffic..appended|countSent|Exchange..RecordError'

@@ -15,14 +15,10 @@ PATH=$PATH:$tools/conda/bin
 arch=$(go env GOARCH)
 isolated=(unshare --net --mount sh -ec 'ip link set lo up; exec "$@"' isolated)
 
-needs() { # COMMAND PACKAGE
-  command -v "$1" >/dev/null || { apt-get update -qq && apt-get install -y -qq --no-install-recommends "$2"; }
-}
-
 container_tools() {
   mkdir -p "$tools"
   if ! command -v helm >/dev/null || ! command -v docker-compose >/dev/null; then
-    command -v micromamba >/dev/null || die "install helm and docker-compose, or micromamba, which fetches them"
+    needs micromamba
     micromamba create -q -y -p "$tools/conda" -c conda-forge kubernetes-helm docker-compose
   fi
   if [ ! -x "$tools/busybox" ]; then
@@ -41,7 +37,7 @@ unpack() {
 }
 
 part_release() {
-  needs systemd-analyze systemd
+  needs systemd-analyze
   unpack
   (cd "$work/dist" && sha256sum --check --quiet SHA256SUMS && [ "$(wc -l <SHA256SUMS)" = 2 ]) || die "SHA256SUMS is wrong"
   make -s dist PLATFORMS="linux/$arch" VERSION=1.2.3-rc.1 DIST="$work/again" | tail -2 | cmp - "$work/dist/SHA256SUMS" ||
@@ -66,8 +62,8 @@ part_go-install() {
   git push -q "$work/moldau.git" HEAD:refs/heads/main
   # GIT_ALLOW_PROTOCOL keeps git off the network if the rewrite does not apply.
   (cd "$work" && GIT_ALLOW_PROTOCOL=file GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$work/moldau.git.insteadOf" \
-    GIT_CONFIG_VALUE_0="https://$module" GOPRIVATE=github.com/moldau GOBIN="$work/gobin" CGO_ENABLED=0 \
-    go install -trimpath "$module/cmd/moldau@$commit")
+    GIT_CONFIG_VALUE_0="https://$module" GOPRIVATE=github.com/moldau GOBIN="$work/gobin" \
+    go install "$module/cmd/moldau@$commit")
   version=$(go version -m "$work/gobin/moldau" | awk '$1 == "mod" { print substr($3, 2) }')
   [[ $("$work/gobin/moldau" version) == "moldau $version ("* ]] || die "moldau version does not say $version"
   "${isolated[@]}" test/e2e/packages/installed.sh binary "$work/gobin/moldau"
@@ -76,11 +72,11 @@ part_go-install() {
 part_containers() {
   container_tools
   unpack
-  CGO_ENABLED=0 go test -trimpath -tags invariants,manual -c -o "$work/packages.test" ./test/e2e/packages
+  go_test_with manual -c -o "$work/packages.test" ./test/e2e/packages
   (cd test/e2e/packages && "${isolated[@]}" "$work/packages.test" -test.v -test.run "${RUN:-}" -built "$unpacked" -busybox "$tools/busybox")
 }
 
-needs ip iproute2
+needs ip
 [ $# -gt 0 ] || set -- release go-install containers
 for part; do
   declare -F "part_$part" >/dev/null || die "unknown part $part; choose from release, go-install and containers"

@@ -6,7 +6,7 @@
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault/backup)
+(cd "$root" && go build -o "$work/run" ./test/fault/backup)
 status=0
 "$work/run" -moldau "$moldau" -dir "$work" -port "${PORT:-19692}" -points "${POINTS:-20}" || status=$?
 [ "$status" = 0 ] || KEEP=1

@@ -9,6 +9,7 @@
 # Result lines go to standard output in the end. Status 1 where a promise was broken or a sync is not needed.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
+source "$root/tools/goflags.sh"
 code=("$root/go.mod" "$root/internal" "$root/sim" "$root/test/harness/history")
 if [ -z "$(git -C "$root" status --porcelain -- "${code[@]}")" ]; then
   results=${RESULTS:-$root/bin/powerloss}/$(git -C "$root" log -1 --format=%h --abbrev=10 -- "${code[@]}")
@@ -19,7 +20,7 @@ fi
 first=${FIRST:-1} seeds=${SEEDS:-200} omit_seeds=${OMIT_SEEDS:-20} jobs=${JOBS:-2}
 mkdir -p "$results"
 binary=$results/sim.test
-(cd "$root" && CGO_ENABLED=0 go test -trimpath -c -o "$binary" ./sim && CGO_ENABLED=0 go test -trimpath -c -o "$results/log.test" ./internal/storage/log)
+(cd "$root" && go test -vet=off -c -o "$binary" ./sim && go test -vet=off -c -o "$results/log.test" ./internal/storage/log)
 cd "$root/sim"
 
 # once FILE NAME COMMAND... writes the line of one run. A process that dies counts as a failure that names its last words.
@@ -86,6 +87,7 @@ if [ "$omit_seeds" -gt 0 ]; then
 fi
 sort -V "$results"/seed.* 
 cat "$results"/omit.* 2>/dev/null || true
+sed -n 's/^FAILED workload \([0-9]*\) .*/repeat: make test COUNT=1 PKG=sim TEST=TestPowerLoss FIRST=\1 SEEDS=1/p' "$results"/seed.*
 ok=$(cat "$results"/seed.* | grep -c '^ok' || true)
 noticed=$(cat "$results"/omit.* 2>/dev/null | grep -c '^ok' || true)
 missed=$(cat "$results"/omit.* 2>/dev/null | grep -c '^FAILED' || true)

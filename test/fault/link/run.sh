@@ -9,7 +9,7 @@ set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-19792}
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/run" ./test/fault/link)
+(cd "$root" && go build -o "$work/run" ./test/fault/link)
 
 # The link's listener advertises the proxy, or the link would go around it after its first request.
 mkdir -p "$work/source"

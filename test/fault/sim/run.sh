@@ -6,7 +6,7 @@
 # WORLDS=tiered is the same brokers with tiered topics and a faulty bucket.
 # WORLDS=backup is the same brokers with a backup in a faulty bucket, destroyed and restored.
 # WORLDS=links is two clusters of the same brokers, which follow each other through a link in turns.
-#   SEED=1 N=200    which seeds; SEED alone: that one
+#   SEED=1 N=200    which seeds; SEED alone: that one. N is 500 for slips, tiered, backup or links alone
 #   STEPS=5000      how many steps with faults a world of replication has before it heals; a step is one event: something arrives, is due or goes wrong
 #   HOURS=50        of virtual time, in place of N, of whole: a seed takes MINUTES=10 of it, and some seconds of a core
 #   JOBS=2          how many processes at a time
@@ -17,9 +17,13 @@
 # Status 1 where there is one.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
+source "$root/tools/goflags.sh"
 first=${SEED:-1} jobs=${JOBS:-2} worlds=${WORLDS:-cluster replication}
 export MINUTES=${MINUTES:-10}
-n=${N:-$([ -n "${SEED:-}" ] && echo 1 || { [ -n "${HOURS:-}" ] && echo $((HOURS * 60 / MINUTES)) || echo 200; })}
+case $worlds in slips | tiered | backup | links) n=500 ;; *) n=200 ;; esac
+[ -z "${HOURS:-}" ] || n=$((HOURS * 60 / MINUTES))
+[ -z "${SEED:-}" ] || n=1
+n=${N:-$n}
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 export STEPS=${STEPS:-5000}
@@ -55,20 +59,23 @@ export results scratch commit
 end=$((first + n))
 status=0
 for world in $worlds; do
-  tags=(-tags invariants) size=25 limit=60m length=$STEPS package=$world test=TestSeeds
-  [ "$world" = whole ] && tags=(-tags synctests,invariants) size=5 limit=20m length=${MINUTES}m
-  [ "$world" = slips ] && tags=(-tags synctests,invariants) limit=20m length=$(tr ' ' + <<<"${SLIPS:-all}") package=whole test=TestSlips
-  [ "$world" = tiered ] && tags=(-tags synctests,invariants) limit=20m length=all package=whole test=TestTiered
-  [ "$world" = backup ] && tags=(-tags synctests,invariants) limit=20m length=all package=whole test=TestBackup
-  [ "$world" = links ] && tags=(-tags synctests,invariants) limit=20m length=all package=whole test=TestLinks
+  size=25 limit=60m length=$STEPS package=$world test=TestSeeds
+  [ "$world" = whole ] && size=5 limit=20m length=${MINUTES}m
+  [ "$world" = slips ] && limit=20m length=$(tr ' ' + <<<"${SLIPS:-all}") package=whole test=TestSlips
+  [ "$world" = tiered ] && limit=20m length=all package=whole test=TestTiered
+  [ "$world" = backup ] && limit=20m length=all package=whole test=TestBackup
+  [ "$world" = links ] && limit=20m length=all package=whole test=TestLinks
   export limit length test
-  (cd "$root" && CGO_ENABLED=0 go test -c -trimpath "${tags[@]}" -o "$scratch/$world.test" "./sim/$package")
+  (cd "$root" && go_test -c -o "$scratch/$world.test" "./sim/$package")
   for ((at = first; at < end; at += size)); do
     echo "$world $at $((end - at < size ? end - at : size))"
   done >"$scratch/slices"
   xargs -P "$jobs" -L1 bash -c 'slice $0 $1 $2' <"$scratch/slices"
   lines=$(while read -r _ at count; do cat "$results/$world.$at.$count.$length.$commit"; done <"$scratch/slices")
   grep '^FAILED' <<<"$lines" && status=1
+  for seed in $(sed -n 's/^FAILED [^:]*: seed \([0-9]*\):.*/\1/p' <<<"$lines"); do
+    echo "repeat: make sim WORLDS=$world SEED=$seed STEPS=$STEPS MINUTES=$MINUTES${SLIPS:+ SLIPS='$SLIPS'}"
+  done
   echo "sim/$world: $n seeds: $(grep '^ok' <<<"$lines" | awk -f "$scratch/sum.awk"); $(grep -c '^FAILED' <<<"$lines") slices failed"
 done
 exit "$status"

@@ -15,4 +15,5 @@ if [ ! -f "$jars/.done" ]; then
   touch "$jars/.done"
 fi
 cd "$here"
-go test -trimpath -tags invariants -count=1 -v . -classpath "$jars/*" -pairs "${PAIRS:-50000}" -rewrite="$rewrite"
+source ../../../tools/goflags.sh
+go_test -count=1 -v . -classpath "$jars/*" -pairs "${PAIRS:-50000}" -rewrite="$rewrite"

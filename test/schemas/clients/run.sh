@@ -20,4 +20,4 @@ if [ "$(cat "$clients/npm/.done" 2>/dev/null)" != "${npm_packages[*]}" ]; then
 fi
 
 cd "$root"
-NODE_PATH=$clients/npm/node_modules go test -tags invariants -count=1 -v ./test/schemas/clients "$@" -python "$clients/python/bin/python" -node node
+NODE_PATH=$clients/npm/node_modules go_test -count=1 -v ./test/schemas/clients "$@" -python "$clients/python/bin/python" -node node

@@ -9,7 +9,7 @@ set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-21200}
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/fire" ./test/schemas/fire)
+(cd "$root" && go build -o "$work/fire" ./test/schemas/fire)
 
 case ${BROKER:-moldau} in
 moldau) start_moldau "$work/broker" "$port" ;;

@@ -9,7 +9,7 @@ set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-20292} sides=${SIDES:-go java}
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/bench" ./test/streams/bench)
+(cd "$root" && go build -o "$work/bench" ./test/streams/bench)
 if [[ $sides == *java* ]]; then
   javac -proc:none -d "$work/classes" -cp "$("$kafka" install)/*" "$root/test/streams/bench/Worker.java"
 fi

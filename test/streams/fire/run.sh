@@ -13,7 +13,7 @@ source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-20192}
 [ $# -gt 0 ] || set -- faults memory
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/fire" ./test/streams/fire)
+(cd "$root" && go build -o "$work/fire" ./test/streams/fire)
 
 faults() {
   BROKER_CONF=$'min.insync.replicas=2\noffsets.topic.num.partitions=4\ntransaction.state.log.num.partitions=4' \

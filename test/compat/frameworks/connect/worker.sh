@@ -1,6 +1,6 @@
 # Starts distributed Connect workers and connectors. Source it after common.sh.
 rest=$((port + 2)) # and the port above it
-command -v curl >/dev/null || install curl
+needs curl
 mkdir "$work/plugins"
 
 launch_worker() { # NUMBER [PROPERTY...]

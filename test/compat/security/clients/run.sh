@@ -28,7 +28,7 @@ certificate() { # NAME ISSUER [COMMON-NAME]; an authority if ISSUER is NAME
 }
 
 start_servers() {
-  needs openssl openssl
+  needs openssl
   mkdir "$PKI"
   certificate ca ca; certificate broker ca; certificate alice ca
   certificate forged forged ca; certificate mallory forged # by the issuer's name, so that clients present it
@@ -117,7 +117,7 @@ login_java() {
 }
 
 login_kcat() { # Debian's is built without OIDC, and can only make unsigned tokens
-  needs kcat kcat
+  needs kcat
   { cases kcat "${passwords[@]}"; echo "failed kcat-unsigned $sasl - OAUTHBEARER alice - 0"; } >"$work/cases"
   check kcat "$here/kcat.sh"
 }
@@ -145,7 +145,7 @@ login_kafkajs() {
   NODE_PATH=$cache/npm-security-kafkajs/node_modules check kafkajs node "$here/kafkajs.js"
 }
 
-needs curl curl
+needs curl
 start_servers
 # One request may name a user only once, as in Apache Kafka.
 users --alter --entity-name alice --add-config "SCRAM-SHA-256=[iterations=8192,password=$password]"

@@ -8,7 +8,7 @@ set -euo pipefail
 source "$(dirname "$0")/../../../harness/lib.sh"
 port=${PORT:-20592}
 build_moldau
-(cd "$root" && CGO_ENABLED=0 go build -o "$work/fire" ./test/e2e/queues/fire)
+(cd "$root" && go build -o "$work/fire" ./test/e2e/queues/fire)
 
 # Locks and sessions are short, so that many of them expire.
 BROKER_CONF='min.insync.replicas=2
