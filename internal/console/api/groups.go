@@ -21,7 +21,7 @@ func (a *API) groupRoutes() {
 	const tag = "Groups"
 	route(a, operation{method: http.MethodGet, path: "/groups", id: "listGroups", tag: tag, summary: "List groups with their lag, except queues"}, listGroups)
 	route(a, operation{method: http.MethodGet, path: "/groups/{group}", id: "getGroup", tag: tag, summary: "Describe a group's members, offsets and lag"}, getGroup)
-	route(a, operation{method: http.MethodDelete, path: "/groups/{group}", id: "deleteGroup", tag: tag, summary: "Delete a group that has no members"}, deleteGroup)
+	emptyRoute(a, operation{method: http.MethodDelete, path: "/groups/{group}", id: "deleteGroup", tag: tag, summary: "Delete a group that has no members"}, deleteGroup)
 	route(a, operation{method: http.MethodPost, path: "/groups/{group}/reset", id: "resetGroup", tag: tag, summary: "Reset the offsets of a group or a queue that has no members"}, resetGroup)
 }
 
@@ -110,8 +110,8 @@ func getGroup(ctx context.Context, c *call, in *InGroup) (*groupDetail, error) {
 	return &groupDetail{g, admin.GroupRights(ctx, c.client, g), c.partial(err)}, nil
 }
 
-func deleteGroup(ctx context.Context, c *call, in *InGroup) (*noContent, error) {
-	return nil, removeGroup(ctx, c, admin.DescribeGroups, in.Group)
+func deleteGroup(ctx context.Context, c *call, in *InGroup) error {
+	return removeGroup(ctx, c, admin.DescribeGroups, in.Group)
 }
 
 func removeGroup(ctx context.Context, c *call, describe groupDescriber, name string) error {

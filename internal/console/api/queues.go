@@ -12,7 +12,7 @@ func (a *API) queueRoutes() {
 	const tag = "Queues"
 	route(a, operation{method: http.MethodGet, path: "/queues", id: "listQueues", tag: tag, summary: "List queues (share groups) with their lag and settings"}, listQueues)
 	route(a, operation{method: http.MethodGet, path: "/queues/{queue}", id: "getQueue", tag: tag, summary: "Describe a queue"}, getQueue)
-	route(a, operation{method: http.MethodDelete, path: "/queues/{queue}", id: "deleteQueue", tag: tag, summary: "Delete a queue that has no members; its topics and configs stay"}, deleteQueue)
+	emptyRoute(a, operation{method: http.MethodDelete, path: "/queues/{queue}", id: "deleteQueue", tag: tag, summary: "Delete a queue that has no members; its topics and configs stay"}, deleteQueue)
 	route(a, operation{method: http.MethodGet, path: "/queues/{queue}/dead-letters", id: "listDeadLetters", tag: tag, summary: "List a queue's dead letters"}, a.listDeadLetters)
 	route(a, operation{method: http.MethodPost, path: "/queues/{queue}/redrive", id: "redrive", tag: tag, summary: "Write dead letters back to the partitions that they came from"}, a.redrive)
 }
@@ -59,6 +59,6 @@ func getQueue(ctx context.Context, c *call, in *InQueue) (*queueDetail, error) {
 	return &queueDetail{q, q.Warning(), admin.GroupRights(ctx, c.client, g), c.partial(err).Warnings}, nil
 }
 
-func deleteQueue(ctx context.Context, c *call, in *InQueue) (*noContent, error) {
-	return nil, removeGroup(ctx, c, admin.DescribeShareGroups, in.Queue)
+func deleteQueue(ctx context.Context, c *call, in *InQueue) error {
+	return removeGroup(ctx, c, admin.DescribeShareGroups, in.Queue)
 }

@@ -1,10 +1,12 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -49,10 +51,9 @@ func (o operation) workContext(request context.Context) (context.Context, contex
 	}
 }
 
-type response[Body any] struct{ Body *Body }
-
-// noContent is the result of a handler that responds with status 204.
-type noContent struct{}
+// response is the output of every route that responds with JSON. The compiler emits all of
+// huma.Register for each pair of input and output types, so the routes share this one.
+type response struct{ Body any }
 
 // A dryRunField is the field dry_run of a request. It rejects null, which would make the change.
 type dryRunField bool
@@ -68,35 +69,45 @@ func (f *dryRunField) UnmarshalJSON(data []byte) error {
 // A previewer is the input of a change that can be a dry run, which the read-only mode allows.
 type previewer interface{ dryRun() bool }
 
-// route registers a handler that responds with JSON. It runs only if a broker responds. Its errors go
-// through toStatusError, and take precedence over its result.
+// route registers a handler that responds with JSON.
 func route[In, Out any](a *API, op operation, handle func(context.Context, *call, *In) (*Out, error)) {
-	run := func(ctx context.Context, in *In) (*Out, error) {
-		if p, ok := any(in).(previewer); a.cfg.ReadOnly && op.changes() && !(ok && p.dryRun()) {
-			return nil, errReadOnly
-		}
-		c, err := a.acquire(ctx)
-		if err != nil {
-			return nil, toStatusError(err)
-		}
-		defer a.clients.release(c)
-		if err := c.survey(ctx); err != nil {
-			return nil, toStatusError(err)
-		}
-		ctx, cancel := op.workContext(ctx)
-		defer cancel()
-		out, err := handle(ctx, c, in)
-		if err != nil {
-			return nil, toStatusError(err)
-		}
-		return out, nil
-	}
-	if _, empty := any((*Out)(nil)).(*noContent); empty {
-		huma.Register(a.huma, op.describe(), run)
-		return
-	}
-	huma.Register(a.huma, op.describe(), func(ctx context.Context, in *In) (*response[Out], error) {
-		out, err := run(ctx, in)
-		return &response[Out]{out}, err
+	described := op.describe()
+	status := cmp.Or(op.status, http.StatusOK)
+	described.Responses = map[string]*huma.Response{strconv.Itoa(status): a.jsonResponse(http.StatusText(status), new(Out))}
+	huma.Register(a.huma, described, func(ctx context.Context, in *In) (*response, error) {
+		var out response
+		err := a.run(ctx, op, in, func(ctx context.Context, c *call) (err error) {
+			out.Body, err = handle(ctx, c, in)
+			return err
+		})
+		return &out, err
 	})
+}
+
+// emptyRoute registers a handler that responds with status 204.
+func emptyRoute[In any](a *API, op operation, handle func(context.Context, *call, *In) error) {
+	huma.Register(a.huma, op.describe(), func(ctx context.Context, in *In) (*struct{}, error) {
+		return nil, a.run(ctx, op, in, func(ctx context.Context, c *call) error { return handle(ctx, c, in) })
+	})
+}
+
+// run calls the handler of a route, if a broker responds. Errors go through toStatusError.
+func (a *API) run(ctx context.Context, op operation, in any, handle func(context.Context, *call) error) error {
+	if p, ok := in.(previewer); a.cfg.ReadOnly && op.changes() && !(ok && p.dryRun()) {
+		return errReadOnly
+	}
+	c, err := a.acquire(ctx)
+	if err != nil {
+		return toStatusError(err)
+	}
+	defer a.clients.release(c)
+	if err := c.survey(ctx); err != nil {
+		return toStatusError(err)
+	}
+	ctx, cancel := op.workContext(ctx)
+	defer cancel()
+	if err := handle(ctx, c); err != nil {
+		return toStatusError(err)
+	}
+	return nil
 }

@@ -21,7 +21,7 @@ func (a *API) topicRoutes() {
 	route(a, operation{method: http.MethodGet, path: "/topics", id: "listTopics", tag: tag, summary: "List topics"}, listTopics)
 	route(a, operation{method: http.MethodPost, path: "/topics", id: "createTopic", tag: tag, summary: "Create a topic", status: http.StatusCreated}, createTopic)
 	route(a, operation{method: http.MethodGet, path: "/topics/{topic}", id: "getTopic", tag: tag, summary: "Describe a topic's partitions"}, getTopic)
-	route(a, operation{method: http.MethodDelete, path: "/topics/{topic}", id: "deleteTopic", tag: tag, summary: "Delete a topic and its records"}, deleteTopic)
+	emptyRoute(a, operation{method: http.MethodDelete, path: "/topics/{topic}", id: "deleteTopic", tag: tag, summary: "Delete a topic and its records"}, deleteTopic)
 	route(a, operation{method: http.MethodPost, path: "/topics/{topic}/partitions", id: "addPartitions", tag: tag, summary: "Add partitions to a topic"}, addPartitions)
 	route(a, operation{method: http.MethodPost, path: "/topics/{topic}/trim", id: "trimTopic", tag: tag, summary: "Delete the records before a position"}, trimTopic)
 	route(a, operation{method: http.MethodGet, path: "/deleted-topics", id: "listDeletedTopics", tag: tag, summary: "List the deleted topics that are still kept"}, listDeletedTopics)

@@ -66,21 +66,21 @@ func (c *call) awaitPartitions(ctx context.Context, topic string, count int32) {
 	})
 }
 
-func deleteTopic(ctx context.Context, c *call, in *InTopic) (*noContent, error) {
+func deleteTopic(ctx context.Context, c *call, in *InTopic) error {
 	t, err := fetchTopic(ctx, c.anyBroker(), in.Topic)
 	if err != nil {
-		return nil, err
+		return err
 	} else if t.IsInternal {
-		return nil, statusErrorf(http.StatusUnprocessableEntity, "topic %q holds the state of coordinators and cannot be deleted here", in.Topic)
+		return statusErrorf(http.StatusUnprocessableEntity, "topic %q holds the state of coordinators and cannot be deleted here", in.Topic)
 	}
 	if deleted, err := c.kadm().DeleteTopic(ctx, in.Topic); err != nil {
-		return nil, admin.TopicError(in.Topic, err, deleted.ErrMessage)
+		return admin.TopicError(in.Topic, err, deleted.ErrMessage)
 	}
 	c.await(ctx, func(ctx context.Context, broker kmsg.Requestor) (bool, error) {
 		now, err := fetchTopic(ctx, broker, in.Topic)
 		return now.TopicID != t.TopicID, err
 	})
-	return nil, nil
+	return nil
 }
 
 type partitionCount struct {

@@ -15,7 +15,7 @@ func (a *API) userRoutes() {
 	const tag = "Security"
 	route(a, operation{method: http.MethodGet, path: "/users", id: "listUsers", tag: tag, summary: "List the users that log in with SCRAM"}, listUsers)
 	route(a, operation{method: http.MethodPut, path: "/users/{user}", id: "putUser", tag: tag, summary: "Create a user, or change its password"}, putUser)
-	route(a, operation{method: http.MethodDelete, path: "/users/{user}", id: "deleteUser", tag: tag, summary: "Delete a user; its ACLs and quotas stay"}, deleteUser)
+	emptyRoute(a, operation{method: http.MethodDelete, path: "/users/{user}", id: "deleteUser", tag: tag, summary: "Delete a user; its ACLs and quotas stay"}, deleteUser)
 }
 
 // InUser is embedded in the input of a route below /users/{user}.
@@ -62,7 +62,7 @@ func putUser(ctx context.Context, c *call, in *putUserInput) (*admin.User, error
 	return &user, nil
 }
 
-func deleteUser(ctx context.Context, c *call, in *InUser) (*noContent, error) {
+func deleteUser(ctx context.Context, c *call, in *InUser) error {
 	user, err := admin.FindUser(ctx, c.client, in.User)
 	if err == nil {
 		err = admin.DeleteUser(ctx, c.client, user)
@@ -70,7 +70,7 @@ func deleteUser(ctx context.Context, c *call, in *InUser) (*noContent, error) {
 	if err == nil {
 		c.awaitCredentials(ctx, in.User, 0)
 	}
-	return nil, err
+	return err
 }
 
 func (c *call) awaitCredentials(ctx context.Context, user string, count int) {
