@@ -148,7 +148,8 @@ func (in *inspection) measureRate(ctx context.Context, logs []*sourceLog, sizes 
 	if bytes.Load() == 0 {
 		return -1
 	}
-	rate := max(1, int64(float64(bytes.Load())/time.Since(began).Seconds()))
+	elapsed := max(time.Since(began), time.Microsecond) // a coarse clock may not have moved
+	rate := max(1, int64(float64(bytes.Load())/elapsed.Seconds()))
 	return min(rate, cmp.Or(in.pair.Spec.BytesPerSecond, rate))
 }
 
