@@ -19,7 +19,7 @@ import (
 // TestBackup runs the backup worlds of the seeds from FIRST=1 on. SEEDS says how many.
 func TestBackup(t *testing.T) {
 	keyFile := writeKey(t)
-	runCovering(t, number(t, "SEEDS", 4), func(seed uint64, loud bool) (Coverage, string, error) {
+	runCovering(t, seedCount(t, 4), func(seed uint64, loud bool) (Coverage, string, error) {
 		return RunBackup(seed, keyFile, loud)
 	})
 }

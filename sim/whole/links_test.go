@@ -7,7 +7,7 @@ import "testing"
 // TestLinks runs the worlds of links of the seeds from FIRST=1 on. SEEDS says how many.
 func TestLinks(t *testing.T) {
 	keyFile := writeKey(t)
-	runCovering(t, number(t, "SEEDS", 4), func(seed uint64, loud bool) (Coverage, string, error) {
+	runCovering(t, seedCount(t, 4), func(seed uint64, loud bool) (Coverage, string, error) {
 		return RunLinks(seed, keyFile, loud)
 	})
 }

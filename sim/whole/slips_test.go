@@ -15,7 +15,7 @@ import (
 // SLIPS="wipe unmount" selects some slips.
 func TestSlips(t *testing.T) {
 	first := number(t, "FIRST", 1)
-	for seed := first; seed < first+number(t, "SEEDS", 12); seed++ {
+	for seed := first; seed < first+seedCount(t, 12); seed++ {
 		synctest.Test(t, func(*testing.T) {
 			began := time.Now()
 			outcome, events, err := RunSlips(uint64(seed), strings.Fields(os.Getenv("SLIPS")), os.Getenv("VERBOSE") != "")

@@ -16,7 +16,7 @@ const coveringSeeds = 20
 // TestTiered runs the tiered worlds of the seeds from FIRST=1 on. SEEDS says how many. Those of even
 // seeds have unclean elections.
 func TestTiered(t *testing.T) {
-	runCovering(t, number(t, "SEEDS", 6), RunTiered)
+	runCovering(t, seedCount(t, 6), RunTiered)
 }
 
 // runCovering runs worlds that count their events, and requires each kind to occur.

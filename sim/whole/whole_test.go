@@ -25,6 +25,15 @@ func number(t *testing.T, name string, without int) int {
 	return n
 }
 
+// seedCount returns SEEDS, or else the usual number of seeds, which is one in the short form.
+func seedCount(t *testing.T, usual int) int {
+	t.Helper()
+	if testing.Short() {
+		usual = 1
+	}
+	return number(t, "SEEDS", usual)
+}
+
 func runSeed(t *testing.T, seed int, opts Options) (o Outcome) {
 	t.Helper()
 	opts.Loud = os.Getenv("VERBOSE") != ""
