@@ -26,32 +26,35 @@ const (
 // TestAuthorizationMatrix sends every case of every API, in every version, as each of the
 // principals, and compares what is allowed, denied and hidden with Kafka's StandardAuthorizer.
 func TestAuthorizationMatrix(t *testing.T) {
-	t.Parallel()
-	m := newMatrix(t, bootstrap(t, "MOLDAU_SECURED_BOOTSTRAP", func(t *testing.T) string {
-		settings, err := os.ReadFile(matrixProperties)
-		if err != nil {
-			t.Fatal(err)
+	against(t, "MOLDAU_SECURED_BOOTSTRAP", startSecured, func(t *testing.T, address string) {
+		m := newMatrix(t, address)
+		m.createRules()
+		m.createFixtures()
+		cases := m.cases()
+		got := map[kmsg.Key]string{}
+		for _, a := range m.apis(cases) {
+			if len(cases[a.Key]) == 0 && a.Key != kmsg.SASLHandshake && a.Key != kmsg.SASLAuthenticate { // every principal logs in with those
+				t.Errorf("%s has no case in the authorization matrix; add one and run authorization.sh record", a.Key.Name())
+			}
+			for _, c := range cases[a.Key] {
+				got[a.Key] += m.run(a, c)
+			}
 		}
-		return startBrokerWith(t, string(settings))
-	}))
-	m.createRules()
-	m.createFixtures()
-	cases := m.cases()
-	got := map[kmsg.Key]string{}
-	for _, a := range m.apis(cases) {
-		if len(cases[a.Key]) == 0 && a.Key != kmsg.SASLHandshake && a.Key != kmsg.SASLAuthenticate { // every principal logs in with those
-			t.Errorf("%s has no case in the authorization matrix; add one and run authorization.sh record", a.Key.Name())
+		t.Logf("%d APIs, %d principals, %d requests", len(got), len(m.users), m.requests)
+		checkMatrix(t, got)
+		if !reference { // Kafka asks for no rights on topics here
+			m.checkDeadLetterTopic()
+			m.checkInternalTopics()
 		}
-		for _, c := range cases[a.Key] {
-			got[a.Key] += m.run(a, c)
-		}
+	})
+}
+
+func startSecured(t *testing.T) string {
+	settings, err := os.ReadFile(matrixProperties)
+	if err != nil {
+		t.Fatal(err)
 	}
-	t.Logf("%d APIs, %d principals, %d requests", len(got), len(m.users), m.requests)
-	checkMatrix(t, got)
-	if !reference { // Kafka asks for no rights on topics here
-		m.checkDeadLetterTopic()
-		m.checkInternalTopics()
-	}
+	return startBrokerWith(t, string(settings))
 }
 
 // checkDeadLetterTopic checks that naming a dead-letter topic needs Write on it, and Read on the

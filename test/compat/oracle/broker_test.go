@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/testnodes"
 )
 
 // properties are those that test/harness/kafka/kafka.sh gives the Apache Kafka whose answers are recorded.
@@ -36,22 +37,14 @@ func startBroker(t *testing.T) string { return startBrokerWith(t, "") }
 func startBrokerWith(t *testing.T, more string) string {
 	t.Helper()
 	dir := t.TempDir() // removed after the broker has stopped
-	c := &inproc.Cluster[*broker.Broker]{New: broker.NewInProcess, Logger: slog.New(slog.DiscardHandler)}
-	t.Cleanup(func() {
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	n, err := c.Add(1, inproc.Combined)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := testnodes.New(t, broker.NewInProcess)
+	c.Logger, c.NoReserve = slog.New(slog.DiscardHandler), false
+	n := c.AddNode(1, inproc.Combined)
 	n.FS, n.Dir = vfs.OS, dir
+	var err error
 	if n.Settings, err = settings.ReadProperties("server.properties", append(fmt.Appendf(nil, properties, n.Addr), more...)); err != nil {
 		t.Fatal(err)
 	}
-	if err := n.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	c.StartNodes(n)
 	return n.Addr
 }

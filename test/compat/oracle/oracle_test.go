@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 var recording = flag.Bool("record", false, "write the broker's answers to testdata instead of comparing them")
@@ -16,23 +18,27 @@ var recording = flag.Bool("record", false, "write the broker's answers to testda
 // reference says that MOLDAU_BOOTSTRAP is Apache Kafka 4.4.0 itself: no difference is expected then.
 var reference = os.Getenv("ORACLE_REFERENCE") != ""
 
-// bootstrap returns the address in an environment variable, or else that of what start starts.
-func bootstrap(t *testing.T, variable string, start func(*testing.T) string) string {
+// against runs test on the broker that an environment variable names, or else, in virtual time, on
+// the one that start starts.
+func against(t *testing.T, variable string, start func(*testing.T) string, test func(t *testing.T, address string)) {
+	t.Parallel()
 	if address := os.Getenv(variable); address != "" {
-		return address
+		test(t, address)
+		return
 	}
 	if *recording || reference {
 		t.Fatalf("%s has to name Apache Kafka", variable)
 	}
-	return start(t)
+	virtual.Test(t, func(t *testing.T) { test(t, start(t)) })
 }
 
 func TestEveryServedVersionAnswersAsKafka(t *testing.T) {
-	t.Parallel()
-	s := newSuite(t, bootstrap(t, "MOLDAU_BOOTSTRAP", startBroker))
-	s.run()
-	s.checkPairs()
-	s.checkRecording("testdata", slices.Collect(maps.Keys(versions)), differences)
+	against(t, "MOLDAU_BOOTSTRAP", startBroker, func(t *testing.T, address string) {
+		s := newSuite(t, address)
+		s.run()
+		s.checkPairs()
+		s.checkRecording("testdata", slices.Collect(maps.Keys(versions)), differences)
+	})
 }
 
 // checkRecording compares the entries with the recordings of these APIs in dir, or records them there.

@@ -11,21 +11,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/testcluster"
 )
 
 func TestThreeNodesReassignAsKafka(t *testing.T) {
-	t.Parallel()
-	s := newSuite(t, bootstrap(t, "MOLDAU_CLUSTER_BOOTSTRAP", func(t *testing.T) string {
-		return embedded.Start(t, embedded.Nodes(3)).Addrs()[0]
-	}))
-	s.d.node = math.MinInt32 // both clusters have the same node ids, so none is masked
-	s.awaitBrokers(3)
-	s.quiet(at(1, alter(kmsg.ConfigResourceTypeBroker, "1", change{name: "leader.replication.throttled.rate", value: "1"})))
-	s.settle(kmsg.ConfigResourceTypeBroker, "1", "leader.replication.throttled.rate", "1")
-	each(45, s.movesInProgress)
-	s.fixedFactor()
-	s.replacedMove()
-	s.checkRecording("testdata/three-nodes", []int16{45, 46}, clusterDifferences)
+	against(t, "MOLDAU_CLUSTER_BOOTSTRAP", startThreeNodes, func(t *testing.T, address string) {
+		s := newSuite(t, address)
+		s.d.node = math.MinInt32 // both clusters have the same node ids, so none is masked
+		s.awaitBrokers(3)
+		s.quiet(at(1, alter(kmsg.ConfigResourceTypeBroker, "1", change{name: "leader.replication.throttled.rate", value: "1"})))
+		s.settle(kmsg.ConfigResourceTypeBroker, "1", "leader.replication.throttled.rate", "1")
+		each(45, s.movesInProgress)
+		s.fixedFactor()
+		s.replacedMove()
+		s.checkRecording("testdata/three-nodes", []int16{45, 46}, clusterDifferences)
+	})
+}
+
+func startThreeNodes(t *testing.T) string {
+	return testcluster.Start(t, embedded.Nodes(3)).Addrs()[0]
 }
 
 func (s *suite) awaitBrokers(n int) {

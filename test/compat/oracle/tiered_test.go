@@ -29,22 +29,26 @@ const (
 )
 
 func TestTieredStorageAnswersAsKafka(t *testing.T) {
-	t.Parallel()
-	const dir = "testdata/tiered"
-	s := newSuite(t, bootstrap(t, "MOLDAU_TIERED_BOOTSTRAP", func(t *testing.T) string {
-		shared, err := os.ReadFile(filepath.Join(dir, "server.properties"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		bucket := strings.TrimPrefix(filepath.ToSlash(t.TempDir()), "/")
-		return startBrokerWith(t, string(shared)+"remote.storage.url=file:///"+bucket+"\n")
-	}))
-	s.createTiered()
-	s.alterTiered()
-	s.readTiered()
-	s.pauseAndDisable()
-	s.checkRecording(dir, []int16{1, 2, 19, 21, 23, 32, 33, 44}, tieredDifferences)
+	against(t, "MOLDAU_TIERED_BOOTSTRAP", startTiered, func(t *testing.T, address string) {
+		s := newSuite(t, address)
+		s.createTiered()
+		s.alterTiered()
+		s.readTiered()
+		s.pauseAndDisable()
+		s.checkRecording(tieredDir, []int16{1, 2, 19, 21, 23, 32, 33, 44}, tieredDifferences)
+	})
 }
+
+func startTiered(t *testing.T) string {
+	shared, err := os.ReadFile(filepath.Join(tieredDir, "server.properties"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	bucket := strings.TrimPrefix(filepath.ToSlash(t.TempDir()), "/")
+	return startBrokerWith(t, string(shared)+"remote.storage.url=file:///"+bucket+"\n")
+}
+
+const tieredDir = "testdata/tiered"
 
 // createTiered validates new topics with each combination of settings that has a rule.
 func (s *suite) createTiered() {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/base/sockets"
 )
 
 const (
@@ -41,7 +43,7 @@ func frame(payload []byte) []byte {
 
 func dial(t *testing.T, address string) net.Conn {
 	t.Helper()
-	conn, err := net.DialTimeout("tcp", address, 10*time.Second)
+	conn, err := sockets.DialWithin(10*time.Second)(t.Context(), "tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,9 +19,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/security/auth/jaas"
 	"github.com/moldau/moldau/internal/security/clientsec"
 	"github.com/moldau/moldau/internal/security/kerberos"
+	"github.com/moldau/moldau/test/harness/testcluster"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 func loginModule(keytab string, p kerberos.Principal) string {
@@ -89,7 +92,7 @@ func (r *realm) holding(t *ticket) *initiator {
 type wire struct{ net.Conn }
 
 func handshake(t *testing.T, address string, version int16) wire {
-	w := wire{must(net.Dial("tcp", address))}
+	w := wire{must(sockets.Dial(t.Context(), "tcp", address))}
 	t.Cleanup(func() { _ = w.Close() })
 	must(w.request(&kmsg.SASLHandshakeRequest{Version: version, Mechanism: kerberos.Mechanism}))
 	return w
@@ -109,32 +112,33 @@ func (w wire) read() ([]byte, error) {
 }
 
 func TestLoginToABroker(t *testing.T) {
-	r := newRealm(t)
-	cluster := embedded.Start(t,
-		embedded.User("admin", "secret"),
-		embedded.Config("listener.name.sasl_plaintext.sasl.enabled.mechanisms", "GSSAPI,SCRAM-SHA-512"),
-		embedded.Config("sasl.jaas.file", r.write("jaas.conf", []byte("KafkaServer {"+loginModule(r.writeKeytab(service, 1), service)+"};"))),
-		embedded.Config(kerberos.ConfSetting, r.write("krb5.conf", nil)))
-	address := cluster.Addrs()[0]
+	virtual.Parallel(t, func(t *testing.T) {
+		r := newRealm(t)
+		cluster := testcluster.Start(t,
+			embedded.User("admin", "secret"),
+			embedded.Config("listener.name.sasl_plaintext.sasl.enabled.mechanisms", "GSSAPI,SCRAM-SHA-512"),
+			embedded.Config("sasl.jaas.file", r.write("jaas.conf", []byte("KafkaServer {"+loginModule(r.writeKeytab(service, 1), service)+"};"))),
+			embedded.Config(kerberos.ConfSetting, r.write("krb5.conf", nil)))
+		address := cluster.Addrs()[0]
 
-	for version, want := range map[uint8]error{1: nil, 2: kerr.SaslAuthenticationFailed} {
-		client := must(kgo.NewClient(kgo.SeedBrokers(address), kgo.SASL(r.holding(mint(alice, service, version, time.Now())))))
-		if _, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client); !errors.Is(err, want) {
-			t.Errorf("with key version %d: %v, want %v", version, err, want)
+		for version, want := range map[uint8]error{1: nil, 2: kerr.SaslAuthenticationFailed} {
+			client := cluster.NewClient(kgo.SASL(r.holding(mint(alice, service, version, time.Now()))))
+			if _, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client); !errors.Is(err, want) {
+				t.Errorf("with key version %d: %v, want %v", version, err, want)
+			}
 		}
-		client.Close()
-	}
 
-	// After SaslHandshake v0, the last token has no reply.
-	raw, tokens := handshake(t, address, 0), oneWayTokens()
-	must(raw.Write(slices.Concat(kbin.AppendBytes(nil, tokens[0]), kbin.AppendBytes(nil, tokens[1]))))
-	must(raw.read())
-	if response := must(raw.request(&kmsg.MetadataRequest{Version: 4})); !bytes.HasPrefix(response, []byte{0, 0, 0, 7}) {
-		t.Errorf("the first request got %q", response)
-	}
+		// After SaslHandshake v0, the last token has no reply.
+		raw, tokens := handshake(t, address, 0), oneWayTokens()
+		must(raw.Write(slices.Concat(kbin.AppendBytes(nil, tokens[0]), kbin.AppendBytes(nil, tokens[1]))))
+		must(raw.read())
+		if response := must(raw.request(&kmsg.MetadataRequest{Version: 4})); !bytes.HasPrefix(response, []byte{0, 0, 0, 7}) {
+			t.Errorf("the first request got %q", response)
+		}
 
-	// A replay gets no error code, on which Java's client would give up.
-	if response, err := handshake(t, address, 1).request(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: tokens[0]}); err == nil {
-		t.Errorf("a replay got %q", response)
-	}
+		// A replay gets no error code, on which Java's client would give up.
+		if response, err := handshake(t, address, 1).request(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: tokens[0]}); err == nil {
+			t.Errorf("a replay got %q", response)
+		}
+	})
 }
