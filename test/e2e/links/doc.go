@@ -1,2 +1,0 @@
-// Package links tests cluster links between two embedded clusters, through the protocol alone.
-package links
