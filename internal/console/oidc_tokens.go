@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/oauth2"
 
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
@@ -28,7 +28,7 @@ type tokenSource struct {
 	end    func()                 // ends the session
 	newest atomic.Pointer[string] // the access token
 
-	mu        sync.Mutex
+	mu        chanlock.Mutex // held during a refresh
 	token     *oauth2.Token
 	refreshAt time.Time
 }

@@ -3,12 +3,12 @@ package httpserver
 import (
 	"context"
 	"net/netip"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/budget"
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/security/clientsec"
 )
 
@@ -42,7 +42,7 @@ type adminCheck struct {
 	auth  *Authenticator
 	login *clientsec.Security
 
-	mu     sync.Mutex // held while the brokers are asked
+	mu     chanlock.Mutex // held while the brokers are asked
 	admin  bool
 	expiry time.Time
 }

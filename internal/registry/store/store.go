@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/client/topiclog"
 	"github.com/moldau/moldau/internal/registry/state"
@@ -46,7 +47,7 @@ type Store struct {
 	lostIDs  atomic.Int64
 	epochs   epochs
 
-	catching sync.Mutex // held while a round runs
+	catching chanlock.Mutex // held while a round runs
 	mu       sync.Mutex
 	waiting  *round // the round that has not begun yet, or nil
 
