@@ -16,11 +16,14 @@ import (
 	"testing"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/moldau/moldau/internal/base/sockets"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 func listen(t *testing.T) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,24 +60,26 @@ func request(method, url, body string) *http.Request {
 var hello = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") })
 
 func TestStopLetsRequestsFinish(t *testing.T) {
-	entered, stopping := make(chan struct{}), make(chan struct{})
-	s := start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		close(entered)
-		<-stopping
-		if r.Context().Err() == nil {
-			io.WriteString(w, "finished")
+	virtual.Test(t, func(t *testing.T) {
+		entered, stopping := make(chan struct{}), make(chan struct{})
+		s := start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			close(entered)
+			<-stopping
+			if r.Context().Err() == nil {
+				io.WriteString(w, "finished")
+			}
+		}), Config{})
+		s.http.RegisterOnShutdown(func() { close(stopping) })
+		stopped := make(chan error)
+		go func() { <-entered; stopped <- s.Stop(context.Background()) }()
+		if _, body := do(t, http.DefaultClient, request("GET", s.URL(), "")); body != "finished" {
+			t.Errorf("got %q", body)
 		}
-	}), Config{})
-	s.http.RegisterOnShutdown(func() { close(stopping) })
-	stopped := make(chan error)
-	go func() { <-entered; stopped <- s.Stop(context.Background()) }()
-	if _, body := do(t, http.DefaultClient, request("GET", s.URL(), "")); body != "finished" {
-		t.Errorf("got %q", body)
-	}
-	if err := <-stopped; err != nil {
-		t.Error(err)
-	}
-	s.http = new(http.Server) // the cleanup must not run the shutdown hook again
+		if err := <-stopped; err != nil {
+			t.Error(err)
+		}
+		s.http = new(http.Server) // the cleanup must not run the shutdown hook again
+	})
 }
 
 func TestBodyLimit(t *testing.T) {
@@ -87,7 +92,7 @@ func TestBodyLimit(t *testing.T) {
 	}
 }
 
-func TestTLS(t *testing.T) {
+func TestRealTLS(t *testing.T) {
 	reference := httptest.NewTLSServer(hello) // only for its certificate
 	defer reference.Close()
 	cert := reference.TLS.Certificates[0]
@@ -113,42 +118,46 @@ func TestTLS(t *testing.T) {
 }
 
 func TestSameSite(t *testing.T) {
-	s := start(t, SameSite(hello, []string{"connect.example"}, "hosts"), Config{})
-	for _, tt := range []struct {
-		method, host, header, value string
-		want                        int
-	}{
-		{"POST", "", "Accept", "*/*", 200},
-		{"POST", "localhost:1", "Sec-Fetch-Site", "same-origin", 200},
-		{"POST", "[::1]", "Accept", "*/*", 200},
-		{"GET", "Connect.Example:8083", "Accept", "*/*", 200},
-		{"POST", "", "Sec-Fetch-Site", "cross-site", 403},
-		{"PUT", "", "Origin", "http://other.example", 403},
-		{"GET", "rebound.example:8083", "Sec-Fetch-Site", "same-origin", 403},
-	} {
-		req := request(tt.method, s.URL(), "")
-		req.Host = tt.host
-		req.Header.Set(tt.header, tt.value)
-		if got, body := do(t, http.DefaultClient, req); got != tt.want {
-			t.Errorf("%+v: got %d %s", tt, got, body)
+	virtual.Test(t, func(t *testing.T) {
+		s := start(t, SameSite(hello, []string{"connect.example"}, "hosts"), Config{})
+		for _, tt := range []struct {
+			method, host, header, value string
+			want                        int
+		}{
+			{"POST", "", "Accept", "*/*", 200},
+			{"POST", "localhost:1", "Sec-Fetch-Site", "same-origin", 200},
+			{"POST", "[::1]", "Accept", "*/*", 200},
+			{"GET", "Connect.Example:8083", "Accept", "*/*", 200},
+			{"POST", "", "Sec-Fetch-Site", "cross-site", 403},
+			{"PUT", "", "Origin", "http://other.example", 403},
+			{"GET", "rebound.example:8083", "Sec-Fetch-Site", "same-origin", 403},
+		} {
+			req := request(tt.method, s.URL(), "")
+			req.Host = tt.host
+			req.Header.Set(tt.header, tt.value)
+			if got, body := do(t, http.DefaultClient, req); got != tt.want {
+				t.Errorf("%+v: got %d %s", tt, got, body)
+			}
 		}
-	}
+	})
 }
 
 func TestAPIErrorsHaveOneShape(t *testing.T) {
-	mux := http.NewServeMux()
-	type input struct {
-		N int `query:"n"`
-	}
-	huma.Get(NewAPI(mux, "test", "1"), "/x", func(context.Context, *input) (*struct{}, error) {
-		return nil, &Error{Code: 409, Message: "taken"}
-	})
-	s := start(t, mux, Config{})
-	for path, want := range map[string]string{"/x": `{"error_code":409,"message":"taken"}`, "/x?n=a": `{"error_code":422,"message":"validation failed: invalid integer in query.n"}`} {
-		if _, body := do(t, http.DefaultClient, request("GET", s.URL()+path, "")); !strings.HasPrefix(body, want) {
-			t.Errorf("%s: got %s, want %s", path, body, want)
+	virtual.Test(t, func(t *testing.T) {
+		mux := http.NewServeMux()
+		type input struct {
+			N int `query:"n"`
 		}
-	}
+		huma.Get(NewAPI(mux, "test", "1"), "/x", func(context.Context, *input) (*struct{}, error) {
+			return nil, &Error{Code: 409, Message: "taken"}
+		})
+		s := start(t, mux, Config{})
+		for path, want := range map[string]string{"/x": `{"error_code":409,"message":"taken"}`, "/x?n=a": `{"error_code":422,"message":"validation failed: invalid integer in query.n"}`} {
+			if _, body := do(t, http.DefaultClient, request("GET", s.URL()+path, "")); !strings.HasPrefix(body, want) {
+				t.Errorf("%s: got %s, want %s", path, body, want)
+			}
+		}
+	})
 }
 
 func TestAPIErrorsNameFewCauses(t *testing.T) {
@@ -162,15 +171,17 @@ func TestAPIErrorsNameFewCauses(t *testing.T) {
 }
 
 func TestListenNextSkipsABusyPort(t *testing.T) {
-	busy := listen(t)
-	defer busy.Close()
-	port := busy.Addr().(*net.TCPAddr).Port
-	l, err := ListenNext("127.0.0.1", port)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	if got := l.Addr().(*net.TCPAddr).Port; got <= port {
-		t.Errorf("got port %d, want one above %d", got, port)
-	}
+	virtual.Test(t, func(t *testing.T) {
+		busy := listen(t)
+		defer busy.Close()
+		port := busy.Addr().(*net.TCPAddr).Port
+		l, err := ListenNext("127.0.0.1", port)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close()
+		if got := l.Addr().(*net.TCPAddr).Port; got <= port {
+			t.Errorf("got port %d, want one above %d", got, port)
+		}
+	})
 }
