@@ -37,6 +37,9 @@ type Config struct {
 	NameOf  func(setting string) string
 	Version string
 	Logger  *slog.Logger
+	// RecheckInterval is how long the brokers' acceptance of a visitor's credentials is relied on. The
+	// default is ten seconds.
+	RecheckInterval time.Duration
 
 	Cluster Cluster
 }
@@ -70,8 +73,6 @@ type Console struct {
 	auth     *httpserver.Authenticator // nil without a login
 	oidc     *oidcLogin                // nil unless configured
 	sessions sessions
-	// recheckInterval is how long the brokers' acceptance of a visitor's credentials is relied on.
-	recheckInterval time.Duration
 
 	ctx    context.Context // ended by Close
 	cancel context.CancelFunc
@@ -100,7 +101,8 @@ func newConsole(cfg Config, fleet []string, rules *mask.Rules) (c *Console, err 
 		cfg.Cluster.Dial = sockets.Dial
 	}
 	cfg.Version = cmp.Or(cfg.Version, "unknown")
-	c = &Console{cfg: cfg, fleet: fleet, hosts: slices.Concat(cfg.AllowedHosts, cfg.OwnHosts), recheckInterval: 10 * time.Second}
+	cfg.RecheckInterval = cmp.Or(cfg.RecheckInterval, 10*time.Second)
+	c = &Console{cfg: cfg, fleet: fleet, hosts: slices.Concat(cfg.AllowedHosts, cfg.OwnHosts)}
 	if rules != nil {
 		if c.rules, err = rules.In(cfg.Name, fleet); err != nil {
 			return nil, err
@@ -188,7 +190,7 @@ func (c *Console) serveWork(w http.ResponseWriter, r *http.Request, handle http.
 
 func (c *Console) serveAPI(w http.ResponseWriter, r *http.Request) {
 	if path := r.URL.Path; path == sessionPath || path == api.Prefix+"/openapi.json" {
-		c.routes().ServeHTTP(w, withExchange(w, r))
+		c.API().ServeHTTP(w, withExchange(w, r))
 		return
 	}
 	v, err := c.identify(r)
@@ -202,11 +204,12 @@ func (c *Console) serveAPI(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, stop := c.watch(v.context(r.Context()), v)
 	defer stop()
-	c.routes().ServeHTTP(w, r.WithContext(api.WithCaller(ctx, c.caller(v))))
+	c.API().ServeHTTP(w, r.WithContext(api.WithCaller(ctx, c.caller(v))))
 }
 
-// routes builds the API at its first use, because describing its types takes memory.
-func (c *Console) routes() *api.API {
+// API returns the routes below api.Prefix. It builds them at their first use,
+// because describing its types takes memory.
+func (c *Console) API() *api.API {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.api == nil {

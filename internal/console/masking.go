@@ -69,7 +69,7 @@ func (c *Console) claimMaskingCheck() bool {
 // checkMasking leaves the check to a later visitor if this one cannot make it.
 func (c *Console) checkMasking(ctx context.Context, v *visitor) {
 	if c.auth == nil || v.principal.IsAdmin(ctx) {
-		findings, err := c.routes().CheckMasking(api.WithCaller(v.context(ctx), c.caller(v)))
+		findings, err := c.API().CheckMasking(api.WithCaller(v.context(ctx), c.caller(v)))
 		for _, finding := range findings {
 			c.cfg.Logger.Warn("check the masking rules", "finding", finding)
 		}

@@ -88,11 +88,11 @@ func (c *Console) sharedVisitor() *visitor {
 	return newVisitor(shared.User(), "", shared)
 }
 
-// recheck ends a visitor whom the brokers no longer accept. It asks them once in recheckInterval.
+// recheck ends a visitor whom the brokers no longer accept. It asks them once in RecheckInterval.
 // It must be called for a request in progress, which keeps c.work above zero.
 func (c *Console) recheck(ctx context.Context, v *visitor) {
 	v.mu.Lock()
-	if !v.checking && time.Since(v.checkedAt) >= c.recheckInterval {
+	if !v.checking && time.Since(v.checkedAt) >= c.cfg.RecheckInterval {
 		wait, done := context.WithTimeout(c.ctx, recheckWait)
 		v.checking, v.checkedAt, v.checked = true, time.Now(), wait.Done()
 		c.work.Go(func() {
@@ -125,7 +125,7 @@ func (c *Console) watch(ctx context.Context, v *visitor) (_ context.Context, sto
 	}
 	c.work.Go(func() {
 		defer cancel()
-		tick := time.NewTicker(c.recheckInterval / 4)
+		tick := time.NewTicker(c.cfg.RecheckInterval / 4)
 		defer tick.Stop()
 		for {
 			select {

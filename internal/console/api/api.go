@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -32,6 +33,9 @@ type Config struct {
 	Masking *mask.Rules
 	// Base is the path that clients put before Prefix, or "".
 	Base string
+	// TailLifetime ends the tail of a caller who has logged in, who then has to show the login again.
+	// The default is five minutes.
+	TailLifetime time.Duration
 }
 
 // An API serves the routes under Prefix. It is safe for concurrent use.

@@ -13,37 +13,37 @@ import (
 	"github.com/moldau/moldau/internal/console/mask"
 )
 
-// An exposure is what a route can do with the content of records, and so what it does for a masked
+// An Exposure is what a route can do with the content of records, and so what it does for a masked
 // caller: one to whom any rule applies.
-type exposure int
+type Exposure int
 
 const (
-	// noRecords routes neither return nor move any.
-	noRecords exposure = iota
-	// throughLens routes read stored records, and pass each through a lens.
-	throughLens
-	// quotesRecords routes have errors and configs of Connect, which askConnect withholds.
-	quotesRecords
-	// aroundMasks routes are refused. They send records elsewhere, return their keys, change how they are
+	// NoRecords routes neither return nor move any.
+	NoRecords Exposure = iota
+	// ThroughLens routes read stored records, and pass each through a lens.
+	ThroughLens
+	// QuotesRecords routes have errors and configs of Connect, which askConnect withholds.
+	QuotesRecords
+	// AroundMasks routes are refused. They send records elsewhere, return their keys, change how they are
 	// decoded, or give the caller other rights or another name.
-	aroundMasks
+	AroundMasks
 )
 
 // exposures has every route below Prefix. One that is missing is refused, and fails a test.
-var exposures = map[exposure][]string{
-	throughLens: {
+var exposures = map[Exposure][]string{
+	ThroughLens: {
 		"GET /topics/{topic}/records", "GET /topics/{topic}/export", "GET /topics/{topic}/tail",
 		"GET /topics/{topic}/partitions/{partition}/records/{offset}", "POST /topics/{topic}/partitions/{partition}/records/{offset}/copy",
 		"GET /topics/{topic}/partitions/{partition}/records/{offset}/key", "GET /topics/{topic}/partitions/{partition}/records/{offset}/value",
 		"GET /queues/{queue}/dead-letters", "POST /queues/{queue}/redrive",
 	},
-	quotesRecords: {
+	QuotesRecords: {
 		"GET /cluster/health", "GET /flow", "GET /connect/connectors", "GET /connect/connectors/{name}", "GET /connect/connectors/{name}/config",
 		"GET /connect/connectors/{name}/status", "GET /connect/connectors/{name}/tasks", "GET /connect/connectors/{name}/tasks/{task}/status",
 		"POST /connect/connectors/{name}/restart", "POST /connect/connectors/{name}/tasks/{task}/restart",
 		"GET /connect/connectors/{name}/snapshots", "GET /connect/tables", "GET /connect/tables/{name}", "DELETE /connect/tables/{name}",
 	},
-	aroundMasks: {
+	AroundMasks: {
 		"POST /acls", "POST /acls/delete", "PUT /users/{user}", "PATCH /brokers/{id}/configs",
 		"POST /connect/connectors", "PUT /connect/connectors/{name}/config", "PATCH /connect/connectors/{name}/config",
 		"PUT /connect/connector-plugins/{plugin}/config/validate", "POST /connect/connectors/{name}/snapshots", "POST /connect/tables",
@@ -51,7 +51,7 @@ var exposures = map[exposure][]string{
 		"PUT /registry/mode", "PUT /registry/mode/{subject}", "DELETE /registry/mode/{subject}",
 		"DELETE /registry/subjects/{subject}", "DELETE /registry/subjects/{subject}/versions/{version}",
 	},
-	noRecords: {
+	NoRecords: {
 		"GET /acls", "GET /users", "DELETE /users/{user}", "GET /quotas", "PUT /quotas", "GET /masking",
 		"GET /cluster", "GET /cluster/moves", "GET /brokers/{id}/configs", "GET /clients", "GET /history", "GET /transactions",
 		"GET /groups", "GET /groups/{group}", "DELETE /groups/{group}", "GET /groups/{group}/history", "POST /groups/{group}/reset",
@@ -79,6 +79,9 @@ var exposures = map[exposure][]string{
 	},
 }
 
+// Routes returns the routes of this kind, such as "GET /topics/{topic}". The caller must not change them.
+func (e Exposure) Routes() []string { return exposures[e] }
+
 var errAroundMasks = statusErrorf(http.StatusForbidden, "records are masked for you, and this request could get around that; ask somebody to whom no masking rule applies")
 
 // policyOf returns the rules for the caller of a request. A call's own Caller may have older groups.
@@ -99,8 +102,8 @@ func (a *API) checkExposure(r *http.Request) error {
 		return nil
 	}
 	route := strings.Replace(pattern, Prefix, "", 1)
-	for kind, routes := range exposures {
-		if kind != aroundMasks && slices.Contains(routes, route) {
+	for _, safe := range []Exposure{NoRecords, ThroughLens, QuotesRecords} {
+		if slices.Contains(safe.Routes(), route) {
 			return nil
 		}
 	}

@@ -37,8 +37,6 @@ type recordRoutes struct {
 	api                           *API
 	scans, exports, tails, writes *budget.Limit
 	tailReads                     *budget.Limit // for one tick of a tail, so that tails cannot take the scans' slots
-	// These are fields so that tests can change them.
-	scanBudget, tailBudget, tailLagMax, tailLifetime time.Duration
 }
 
 func newSlots(n int64, what string) *budget.Limit {
@@ -47,7 +45,7 @@ func newSlots(n int64, what string) *budget.Limit {
 
 func (a *API) recordRoutes() {
 	rr := &recordRoutes{
-		api: a, scanBudget: scanBudget, tailBudget: tailInterval, tailLagMax: tailLagMax, tailLifetime: tailLifetime,
+		api:   a,
 		scans: newSlots(scansMax, "reads of records"), exports: newSlots(exportsMax, "exports"),
 		tails: newSlots(tailsMax, "tails"), tailReads: newSlots(scansMax, "reads of records"), writes: newSlots(writesMax, "writes of records"),
 	}

@@ -154,7 +154,7 @@ type RecordPage struct {
 }
 
 func (rr *recordRoutes) list(ctx context.Context, c *call, in *listRecordsInput) (*RecordPage, error) {
-	s, err := in.selection(in.Cursor, in.Limit, rr.scanBudget)
+	s, err := in.selection(in.Cursor, in.Limit, scanBudget)
 	if err != nil {
 		return nil, err
 	}

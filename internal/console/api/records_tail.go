@@ -18,9 +18,8 @@ const (
 	tailInterval      = 250 * time.Millisecond
 	heartbeatInterval = 10 * time.Second
 	// tailLagMax is how long a tail may stay behind the end before it skips there.
-	tailLagMax = 5 * time.Second
-	// tailLifetime ends the tail of a caller who has logged in, who then has to show the login again.
-	tailLifetime = 5 * time.Minute
+	tailLagMax          = 5 * time.Second
+	defaultTailLifetime = 5 * time.Minute
 	// smallEventBytes is the size of an event that need not count in the memory budget.
 	smallEventBytes = 64 << 10
 )
@@ -51,7 +50,7 @@ type follower struct {
 }
 
 func (rr *recordRoutes) tail(ctx context.Context, w http.ResponseWriter, in *tailInput) error {
-	s, err := in.selection(in.LastEventID, in.Limit, rr.tailBudget)
+	s, err := in.selection(in.LastEventID, in.Limit, tailInterval)
 	if err != nil {
 		return err
 	}
@@ -72,7 +71,7 @@ func (rr *recordRoutes) tail(ctx context.Context, w http.ResponseWriter, in *tai
 		return err
 	}
 	if CallerOf(ctx).Name != "" {
-		ctx, cancel = context.WithTimeout(ctx, rr.tailLifetime)
+		ctx, cancel = context.WithTimeout(ctx, cmp.Or(rr.api.cfg.TailLifetime, defaultTailLifetime))
 		defer cancel()
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -147,7 +146,7 @@ func (f *follower) read(ctx context.Context) (event *TailEvent, err error) {
 			return statusErrorf(http.StatusUnprocessableEntity, "Last-Event-ID is the cursor of a page that was read backwards; give the id of an event")
 		}
 		event = &TailEvent{ScanResult: result}
-		if scan.More() && time.Since(f.caughtUp) > f.routes.tailLagMax {
+		if scan.More() && time.Since(f.caughtUp) > tailLagMax {
 			event.Skipped = scan.SkipToEnd()
 		}
 		if !scan.More() {

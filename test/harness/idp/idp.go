@@ -18,10 +18,13 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // The one client that a Provider knows, and the audience of its access tokens.
@@ -42,7 +45,7 @@ type Behaviour struct {
 	Revoked, Down bool
 }
 
-// A Provider serves on a port of loopback until Close.
+// A Provider serves on a port of loopback until its test ends.
 type Provider struct {
 	*httptest.Server // its URL is the issuer
 	key              jose.JSONWebKey
@@ -54,7 +57,7 @@ type Provider struct {
 }
 
 // Start starts a provider with a new key.
-func Start() *Provider {
+func Start(t testing.TB) *Provider {
 	_, key, _ := ed25519.GenerateKey(nil) // the system's randomness does not fail
 	p := &Provider{key: jose.JSONWebKey{KeyID: "k", Key: key}, grants: map[string]url.Values{}}
 	mux := http.NewServeMux()
@@ -71,7 +74,7 @@ func Start() *Provider {
 	})
 	mux.HandleFunc("GET /authorize", p.authorize)
 	mux.HandleFunc("POST /token", p.token)
-	p.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	p.Server = virtual.UnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p.mu.Lock() // handlers run one at a time
 		defer p.mu.Unlock()
 		if p.behaviour.Down {

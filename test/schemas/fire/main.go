@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/schemas/load"
 )
 
 var (
@@ -68,12 +69,12 @@ func fire(ctx context.Context) error {
 			return err
 		}
 	}
-	ids, err := underLoad(ctx, t.urls, t.injectFaults, func() (string, error) {
+	ids, err := load.Run(ctx, t.urls, t.injectFaults, func() (string, error) {
 		t.processes.KillAll()
 		if err := t.processes.Nodes[0].Start(); err != nil {
 			return "", err
 		}
-		return t.urls[0], awaitReady(ctx, t.urls[0])
+		return t.urls[0], load.AwaitReady(ctx, t.urls[0])
 	})
 	if err := errors.Join(err, t.processes.Sound()); err != nil {
 		return err
@@ -87,15 +88,11 @@ func fire(ctx context.Context) error {
 	return nil
 }
 
-func awaitReady(ctx context.Context, url string) error {
-	return await(ctx, url+" to be ready", func() bool { return get(url+"/readyz") == "ok\n" })
-}
-
-func (t *fireTest) injectFaults(ctx context.Context, l *load) error {
+func (t *fireTest) injectFaults(ctx context.Context, l *load.Load) error {
 	for end, round := time.Now().Add(*length), 0; time.Now().Before(end); round++ {
-		writer, err := awaitWriter(ctx, t.urls)
+		writer, err := load.AwaitWriter(ctx, t.urls)
 		if err == nil {
-			err = l.awaitWrites(ctx, 20+t.random.IntN(40))
+			err = l.AwaitWrites(ctx, 20+t.random.IntN(40))
 		}
 		if err != nil {
 			return err
@@ -108,7 +105,7 @@ func (t *fireTest) injectFaults(ctx context.Context, l *load) error {
 		time.Sleep(time.Duration(t.random.IntN(20_000)) * time.Microsecond) // to hit every step of a write
 		began := time.Now()
 		// More writes than there are clients: some may have been on their way.
-		if err := errors.Join(inject(), l.awaitWrites(ctx, clients+1)); err != nil {
+		if err := errors.Join(inject(), l.AwaitWrites(ctx, load.Clients+1)); err != nil {
 			return err
 		}
 		t.gaps[kind] = append(t.gaps[kind], time.Since(began).Round(time.Millisecond))
@@ -116,5 +113,5 @@ func (t *fireTest) injectFaults(ctx context.Context, l *load) error {
 			return err
 		}
 	}
-	return l.awaitWrites(ctx, 20)
+	return l.AwaitWrites(ctx, 20)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/moldau/moldau/test/harness/nodes"
+	"github.com/moldau/moldau/test/schemas/load"
 )
 
 const (
@@ -62,10 +63,10 @@ func register(ctx context.Context, _ string, instance *nodes.Node, url string) e
 		return err
 	}
 	defer instance.Kill()
-	if err := awaitReady(ctx, url); err != nil {
+	if err := load.AwaitReady(ctx, url); err != nil {
 		return err
 	}
-	client, began := newClient(url), time.Now()
+	client, began := load.NewClient(url), time.Now()
 	for n := range schemas {
 		subject, _, text := largeSchema(n)
 		if _, err := client.RegisterSchema(ctx, subject, sr.Schema{Schema: text}, -1, -1); err != nil {
@@ -87,11 +88,11 @@ func measureStart(ctx context.Context, topic string, fill func(context.Context, 
 		return err
 	}
 	defer instance.Kill()
-	if err := awaitReady(ctx, url); err != nil {
+	if err := load.AwaitReady(ctx, url); err != nil {
 		return err
 	}
 	ready := time.Since(began)
-	id, err := newClient(url).RegisterSchema(ctx, "new", schemaNamed("new"), -1, -1)
+	id, err := load.NewClient(url).RegisterSchema(ctx, "new", load.SchemaNamed("new"), -1, -1)
 	if err != nil || id != schemas+1 {
 		return fmt.Errorf("%s: the next id is %d, not %d: %v", topic, id, schemas+1, err)
 	}
