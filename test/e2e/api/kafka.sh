@@ -8,4 +8,4 @@ transaction.state.log.num.partitions=1
 share.coordinator.state.topic.num.partitions=1
 group.initial.rebalance.delay.ms=0' start_kafka "$work/kafka" "$port"
 cd "$root"
-go_test -count=1 -parallel 1 -run '^TestAny' ./internal/console/api -brokers "127.0.0.1:$port"
+go_test -count=1 -parallel 1 -run '^TestAny' ./test/integration/services -brokers "127.0.0.1:$port"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # run.sh exchanges Avro, Protobuf and JSON Schema records between package serde and Confluent's clients
-# for Python and JavaScript. Arguments go to `go test`.
+# for Python and JavaScript. The test is in test/integration/services. Arguments go to `go test`.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 clients=${XDG_CACHE_HOME:-$HOME/.cache}/moldau-schemas
@@ -20,4 +20,5 @@ if [ "$(cat "$clients/npm/.done" 2>/dev/null)" != "${npm_packages[*]}" ]; then
 fi
 
 cd "$root"
-NODE_PATH=$clients/npm/node_modules go_test -count=1 -v ./test/schemas/clients "$@" -python "$clients/python/bin/python" -node node
+NODE_PATH=$clients/npm/node_modules go_test_with manual -v -run '^TestRealConfluentClients$' ./test/integration/services "$@" \
+  -python "$clients/python/bin/python" -node node
