@@ -92,27 +92,29 @@ func wantFetchDenied(t *testing.T, what string, resp *kmsg.FetchResponse) {
 }
 
 func TestRevocationReachesConnectionsAndSessions(t *testing.T) {
-	b := startSecured(t)
-	defer b.stop()
-	b.create("t", 1)
-	b.grant(acl.Read, "t")
-	b.grant(acl.Write, "t")
-	c := b.dial()
-	defer c.close()
-	session := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
-	if resp := c.fetch(incremental(session, 1)); len(resp.Topics) > 0 {
-		t.Fatalf("an idle session has news: %+v", resp)
-	}
-	b.revoke(acl.Read, "t")
-	wantFetchDenied(t, "an idle session", c.fetch(incremental(session, 2)))
-	c.produce("t", values("x"))
-	wantFetchDenied(t, "a session with records", c.fetch(incremental(session, 3)))
-	b.grant(acl.Read, "t")
-	if resp := c.fetch(incremental(session, 4)); len(resp.Topics[0].Partitions[0].RecordBatches) == 0 {
-		t.Errorf("no records after a new grant: %+v", resp)
-	}
-	b.revoke(acl.Write, "t")
-	wantCode(t, "produce", only(t, ask[*kmsg.ProduceResponse](c, produceRequest(9, 1, "t", values("y")))).ErrorCode, kerr.TopicAuthorizationFailed)
+	synctest.Test(t, func(t *testing.T) {
+		b := startSecured(t)
+		defer b.stop()
+		b.create("t", 1)
+		b.grant(acl.Read, "t")
+		b.grant(acl.Write, "t")
+		c := b.dial()
+		defer c.close()
+		session := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
+		if resp := c.fetch(incremental(session, 1)); len(resp.Topics) > 0 {
+			t.Fatalf("an idle session has news: %+v", resp)
+		}
+		b.revoke(acl.Read, "t")
+		wantFetchDenied(t, "an idle session", c.fetch(incremental(session, 2)))
+		c.produce("t", values("x"))
+		wantFetchDenied(t, "a session with records", c.fetch(incremental(session, 3)))
+		b.grant(acl.Read, "t")
+		if resp := c.fetch(incremental(session, 4)); len(resp.Topics[0].Partitions[0].RecordBatches) == 0 {
+			t.Errorf("no records after a new grant: %+v", resp)
+		}
+		b.revoke(acl.Write, "t")
+		wantCode(t, "produce", only(t, ask[*kmsg.ProduceResponse](c, produceRequest(9, 1, "t", values("y")))).ErrorCode, kerr.TopicAuthorizationFailed)
+	})
 }
 
 func TestRevocationReachesAParkedFetch(t *testing.T) {
@@ -137,103 +139,111 @@ func TestRevocationReachesAParkedFetch(t *testing.T) {
 }
 
 func TestSpecialClientsObeyACLs(t *testing.T) {
-	b := startSecured(t)
-	defer b.stop()
-	b.create(config.OffsetsTopic, 1)
-	c := b.dial()
-	defer c.close()
-	req := produceRequest(9, 1, config.OffsetsTopic, values("x"))
-	c.id = adminClientID
-	wantCode(t, adminClientID, only(t, ask[*kmsg.ProduceResponse](c, req)).ErrorCode, kerr.TopicAuthorizationFailed)
+	synctest.Test(t, func(t *testing.T) {
+		b := startSecured(t)
+		defer b.stop()
+		b.create(config.OffsetsTopic, 1)
+		c := b.dial()
+		defer c.close()
+		req := produceRequest(9, 1, config.OffsetsTopic, values("x"))
+		c.id = adminClientID
+		wantCode(t, adminClientID, only(t, ask[*kmsg.ProduceResponse](c, req)).ErrorCode, kerr.TopicAuthorizationFailed)
 
-	b.grant(acl.Read, config.OffsetsTopic)
-	asReplica := fetchRequest(config.OffsetsTopic, 0, 0)
-	asReplica.ReplicaID = int32(otherNode)
-	wantFetchDenied(t, "a client that claims to be a replica", c.fetch(asReplica))
+		b.grant(acl.Read, config.OffsetsTopic)
+		asReplica := fetchRequest(config.OffsetsTopic, 0, 0)
+		asReplica.ReplicaID = int32(otherNode)
+		wantFetchDenied(t, "a client that claims to be a replica", c.fetch(asReplica))
+	})
 }
 
 func TestAutoCreationIsAuthorizedAndNamesTheClient(t *testing.T) {
-	b := startSecured(t)
-	defer b.stop()
-	asked := make(callers, 2)
-	b.handlers.Controller = asked
-	b.grant(acl.Describe, "denied")
-	b.grant(acl.Describe, "allowed")
-	b.grant(acl.Create, "allowed")
-	c := b.dial()
-	defer c.close()
-	for topic, want := range map[string]*kerr.Error{"denied": kerr.TopicAuthorizationFailed, "allowed": kerr.UnknownTopicOrPartition} {
-		req := &kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
-		wantCode(t, topic, ask[*kmsg.MetadataResponse](c, req).Topics[0].ErrorCode, want)
-	}
-	b.handlers.creator.done.Wait()
-	if len(asked) != 1 || (<-asked).Principal != ids.Anonymous {
-		t.Error("the controller was not asked exactly once, for the client")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startSecured(t)
+		defer b.stop()
+		asked := make(callers, 2)
+		b.handlers.Controller = asked
+		b.grant(acl.Describe, "denied")
+		b.grant(acl.Describe, "allowed")
+		b.grant(acl.Create, "allowed")
+		c := b.dial()
+		defer c.close()
+		for topic, want := range map[string]*kerr.Error{"denied": kerr.TopicAuthorizationFailed, "allowed": kerr.UnknownTopicOrPartition} {
+			req := &kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+			wantCode(t, topic, ask[*kmsg.MetadataResponse](c, req).Topics[0].ErrorCode, want)
+		}
+		b.handlers.creator.done.Wait()
+		if len(asked) != 1 || (<-asked).Principal != ids.Anonymous {
+			t.Error("the controller was not asked exactly once, for the client")
+		}
+	})
 }
 
 // The controller must not rely on the broker that forwards, which may lack the authorizer.
 func TestTheControllerAuthorizesForwardedRequests(t *testing.T) {
-	b := startBroker(t, withAuthorizer...) // below metadata.SecurityVersion
-	defer b.stop()
-	asked := make(callers, 1)
-	b.handlers.LocalController = asked
-	node := b.dialControllerListener()
-	create := func(topic string) kmsg.Request {
-		return &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic}}}
-	}
-	as := func(user string, req kmsg.Request) kmsg.Request {
-		return wire.WrapRequest(req, ids.Principal{Type: "User", Name: user}, false, netip.MustParseAddr("192.0.2.1"), "test")
-	}
-	reaches := func(req kmsg.Request) bool {
-		if ask[kmsg.Response](node, req); len(asked) == 0 {
-			return false
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t, withAuthorizer...) // below metadata.SecurityVersion
+		defer b.stop()
+		asked := make(callers, 1)
+		b.handlers.LocalController = asked
+		node := b.dialControllerListener()
+		create := func(topic string) kmsg.Request {
+			return &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic}}}
 		}
-		<-asked
-		return true
-	}
-	for _, req := range []kmsg.Request{
-		create("t"),
-		&kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{"t"}},
-		&kmsg.CreatePartitionsRequest{Version: 3, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "t"}}},
-		&kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker}}},
-		&kmsg.UpdateFeaturesRequest{Version: 1},
-		&kmsg.CreateACLsRequest{Version: 3},
-	} {
-		if root, alice, bare := reaches(as("root", req)), reaches(as("alice", req)), reaches(req); !root || alice || bare {
-			t.Errorf("%s is decided for a super user: %v, for another user: %v, without a principal: %v", kmsg.NameForKey(req.Key()), root, alice, bare)
+		as := func(user string, req kmsg.Request) kmsg.Request {
+			return wire.WrapRequest(req, ids.Principal{Type: "User", Name: user}, false, netip.MustParseAddr("192.0.2.1"), "test")
 		}
-	}
-	if internal := create(config.OffsetsTopic); !reaches(internal) || reaches(as("alice", internal)) {
-		t.Error("an internal topic must be created for a broker, and not for a client")
-	}
+		reaches := func(req kmsg.Request) bool {
+			if ask[kmsg.Response](node, req); len(asked) == 0 {
+				return false
+			}
+			<-asked
+			return true
+		}
+		for _, req := range []kmsg.Request{
+			create("t"),
+			&kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{"t"}},
+			&kmsg.CreatePartitionsRequest{Version: 3, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "t"}}},
+			&kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker}}},
+			&kmsg.UpdateFeaturesRequest{Version: 1},
+			&kmsg.CreateACLsRequest{Version: 3},
+		} {
+			if root, alice, bare := reaches(as("root", req)), reaches(as("alice", req)), reaches(req); !root || alice || bare {
+				t.Errorf("%s is decided for a super user: %v, for another user: %v, without a principal: %v", kmsg.NameForKey(req.Key()), root, alice, bare)
+			}
+		}
+		if internal := create(config.OffsetsTopic); !reaches(internal) || reaches(as("alice", internal)) {
+			t.Error("an internal topic must be created for a broker, and not for a client")
+		}
+	})
 }
 
 func TestDenialsAreAuditedAndFilteringIsNot(t *testing.T) {
-	b := startSecured(t)
-	defer b.stop()
-	var events bytes.Buffer // complete once the log is closed
-	b.handlers.Audit = audit.New(slog.New(slog.NewJSONHandler(&events, nil)), 1)
-	b.create("t", 3)
-	c := b.dial()
-	defer c.close()
-	if all := ask[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 9}); len(all.Topics) > 0 || b.handlers.Denials() > 0 {
-		t.Fatalf("a list shows %+v and counts as %d denials", all.Topics, b.handlers.Denials())
-	}
-	c.fetch(fetchRequest("t", 0, 0, 1, 2))
-	b.handlers.Audit.Close()
-	for _, want := range []string{`"principal":"User:ANONYMOUS"`, `"api":"Fetch"`, `"operation":"READ"`, `"resource":"topic:t"`} {
-		if strings.Count(events.String(), want) != 1 {
-			t.Errorf("want %s once in %s", want, &events)
+	synctest.Test(t, func(t *testing.T) {
+		b := startSecured(t)
+		defer b.stop()
+		var events bytes.Buffer // complete once the log is closed
+		b.handlers.Audit = audit.New(slog.New(slog.NewJSONHandler(&events, nil)), 1)
+		b.create("t", 3)
+		c := b.dial()
+		defer c.close()
+		if all := ask[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 9}); len(all.Topics) > 0 || b.handlers.Denials() > 0 {
+			t.Fatalf("a list shows %+v and counts as %d denials", all.Topics, b.handlers.Denials())
 		}
-	}
-	many := &kmsg.MetadataRequest{Version: 9}
-	for i := range 2 * auditedMax {
-		many.Topics = append(many.Topics, kmsg.MetadataRequestTopic{Topic: new(fmt.Sprint(i))})
-	}
-	if ask[*kmsg.MetadataResponse](c, many); b.handlers.Denials() != 1+auditedMax {
-		t.Errorf("%d denials were counted", b.handlers.Denials())
-	}
+		c.fetch(fetchRequest("t", 0, 0, 1, 2))
+		b.handlers.Audit.Close()
+		for _, want := range []string{`"principal":"User:ANONYMOUS"`, `"api":"Fetch"`, `"operation":"READ"`, `"resource":"topic:t"`} {
+			if strings.Count(events.String(), want) != 1 {
+				t.Errorf("want %s once in %s", want, &events)
+			}
+		}
+		many := &kmsg.MetadataRequest{Version: 9}
+		for i := range 2 * auditedMax {
+			many.Topics = append(many.Topics, kmsg.MetadataRequestTopic{Topic: new(fmt.Sprint(i))})
+		}
+		if ask[*kmsg.MetadataResponse](c, many); b.handlers.Denials() != 1+auditedMax {
+			t.Errorf("%d denials were counted", b.handlers.Denials())
+		}
+	})
 }
 
 func TestGrantsAreBounded(t *testing.T) {

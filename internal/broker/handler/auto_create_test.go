@@ -198,33 +198,35 @@ func TestCreatedOnDemandStop(t *testing.T) {
 // The topic of the group coordinator is made as that needs it, whoever asks for it; topics of coordinators that
 // are not built are not made.
 func TestInternalTopicsOnDemand(t *testing.T) {
-	b := startBroker(t, "offsets.topic.num.partitions", "7", "offsets.topic.segment.bytes", "2000000", "num.partitions", "3")
-	defer b.stop()
-	c := b.dial()
-	defer c.close()
-	req := metadataRequest(13, "__transaction_state", "__share_group_state", config.OffsetsTopic, "plain")
-	req.AllowAutoTopicCreation = true
-	resp := ask[*kmsg.MetadataResponse](c, req)
-	if got, want := topicsOf(resp), "__transaction_state=3 __share_group_state=3 __consumer_offsets=3 plain=3"; got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-	for i := range resp.Topics {
-		if internal := i < 3; resp.Topics[i].IsInternal != internal {
-			t.Errorf("%s: internal %v", *resp.Topics[i].Topic, !internal)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t, "offsets.topic.num.partitions", "7", "offsets.topic.segment.bytes", "2000000", "num.partitions", "3")
+		defer b.stop()
+		c := b.dial()
+		defer c.close()
+		req := metadataRequest(13, "__transaction_state", "__share_group_state", config.OffsetsTopic, "plain")
+		req.AllowAutoTopicCreation = true
+		resp := ask[*kmsg.MetadataResponse](c, req)
+		if got, want := topicsOf(resp), "__transaction_state=3 __share_group_state=3 __consumer_offsets=3 plain=3"; got != want {
+			t.Errorf("%q, want %q", got, want)
 		}
-	}
-	b.untilTopic("plain")
-	var made []string
-	for _, t := range b.requested() {
-		text := fmt.Sprintf("%s %d %d", t.Topic, t.NumPartitions, t.ReplicationFactor)
-		for _, c := range t.Configs {
-			text += " " + c.Name + "=" + *c.Value
+		for i := range resp.Topics {
+			if internal := i < 3; resp.Topics[i].IsInternal != internal {
+				t.Errorf("%s: internal %v", *resp.Topics[i].Topic, !internal)
+			}
 		}
-		made = append(made, text)
-	}
-	slices.Sort(made)
-	want := []string{"__consumer_offsets 7 1 cleanup.policy=compact compression.type=producer segment.bytes=2000000", "plain 3 -1"}
-	if !slices.Equal(made, want) {
-		t.Errorf("made %q, want %q", made, want)
-	}
+		b.untilTopic("plain")
+		var made []string
+		for _, t := range b.requested() {
+			text := fmt.Sprintf("%s %d %d", t.Topic, t.NumPartitions, t.ReplicationFactor)
+			for _, c := range t.Configs {
+				text += " " + c.Name + "=" + *c.Value
+			}
+			made = append(made, text)
+		}
+		slices.Sort(made)
+		want := []string{"__consumer_offsets 7 1 cleanup.policy=compact compression.type=producer segment.bytes=2000000", "plain 3 -1"}
+		if !slices.Equal(made, want) {
+			t.Errorf("made %q, want %q", made, want)
+		}
+	})
 }

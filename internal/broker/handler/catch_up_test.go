@@ -73,106 +73,114 @@ func TestBrokerHearsBeforeItRefuses(t *testing.T) {
 	}
 	for name, ask := range map[string]func(*client) []int16{"produce": produce, "fetch": fetch, "list offsets": listOffsets, "end of an epoch": epochs} {
 		t.Run(name, func(t *testing.T) {
-			b := startBroker(t)
-			defer b.stop()
-			id := b.withOther("t", otherNode, otherNode)
-			c := b.dial()
-			defer c.close()
-			times := 0
-			b.handlers.CaughtUp = func(context.Context) error { times++; return nil }
-			refused := kerr.NotLeaderForPartition.Code
-			if got := ask(c); got[1] != refused || got[0] == 0 || times != 1 {
-				t.Errorf("nobody has elected it: codes %v, caught up %d times", got, times)
-			}
-			b.handlers.CaughtUp = func(context.Context) error {
-				times++
-				b.apply(&metadata.PartitionChangeRecord{TopicID: id, PartitionID: 0, Leader: testNode})
-				return nil
-			}
-			if got := ask(c); got[0] != 0 || got[1] != refused || times != 2 {
-				t.Errorf("it was elected for the first: codes %v, caught up %d times", got, times)
-			}
-			if got := ask(c); got[0] != 0 || got[1] != refused || times != 3 {
-				t.Errorf("once more: codes %v, caught up %d times", got, times)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				b := startBroker(t)
+				defer b.stop()
+				id := b.withOther("t", otherNode, otherNode)
+				c := b.dial()
+				defer c.close()
+				times := 0
+				b.handlers.CaughtUp = func(context.Context) error { times++; return nil }
+				refused := kerr.NotLeaderForPartition.Code
+				if got := ask(c); got[1] != refused || got[0] == 0 || times != 1 {
+					t.Errorf("nobody has elected it: codes %v, caught up %d times", got, times)
+				}
+				b.handlers.CaughtUp = func(context.Context) error {
+					times++
+					b.apply(&metadata.PartitionChangeRecord{TopicID: id, PartitionID: 0, Leader: testNode})
+					return nil
+				}
+				if got := ask(c); got[0] != 0 || got[1] != refused || times != 2 {
+					t.Errorf("it was elected for the first: codes %v, caught up %d times", got, times)
+				}
+				if got := ask(c); got[0] != 0 || got[1] != refused || times != 3 {
+					t.Errorf("once more: codes %v, caught up %d times", got, times)
+				}
+			})
 		})
 	}
 }
 
 // A batch that meets a broker which has not heard of its election is stamped once, when the broker has.
 func TestStampedOnceElected(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	id := b.withOther("t", otherNode)
-	b.apply(setting("t", "message.timestamp.type", "LogAppendTime"))
-	b.handlers.CaughtUp = func(context.Context) error {
-		b.apply(&metadata.PartitionChangeRecord{TopicID: id, PartitionID: 0, Leader: testNode})
-		return nil
-	}
-	c := b.dial()
-	defer c.close()
-	p := only(t, ask[*kmsg.ProduceResponse](c, produceRequest(latest, 1, "t", values("a"))))
-	wantCode(t, "produce", p.ErrorCode, nil)
-	if p.BaseOffset != 0 || p.LogAppendTime < 0 {
-		t.Errorf("%+v", p)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		id := b.withOther("t", otherNode)
+		b.apply(setting("t", "message.timestamp.type", "LogAppendTime"))
+		b.handlers.CaughtUp = func(context.Context) error {
+			b.apply(&metadata.PartitionChangeRecord{TopicID: id, PartitionID: 0, Leader: testNode})
+			return nil
+		}
+		c := b.dial()
+		defer c.close()
+		p := only(t, ask[*kmsg.ProduceResponse](c, produceRequest(latest, 1, "t", values("a"))))
+		wantCode(t, "produce", p.ErrorCode, nil)
+		if p.BaseOffset != 0 || p.LogAppendTime < 0 {
+			t.Errorf("%+v", p)
+		}
+	})
 }
 
 // Clients of old versions do not know the error of a leader that has yet to hear how far its log is committed (KIP-207).
 func TestOffsetNotAvailable(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	id := b.followed("t")
-	c := b.dial()
-	defer c.close()
-	wantCode(t, "produce", only(t, ask[*kmsg.ProduceResponse](c, produceRequest(9, 1, "t", values("a")))).ErrorCode, nil)
-	b.newEpoch(id, 0)
-	for version, want := range map[int16]*kerr.Error{1: kerr.LeaderNotAvailable, 4: kerr.LeaderNotAvailable, 5: kerr.OffsetNotAvailable, 11: kerr.OffsetNotAvailable} {
-		req := kmsg.NewPtrListOffsetsRequest()
-		req.Version, req.ReplicaID = version, -1
-		req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1, CurrentLeaderEpoch: -1}}}}
-		wantCode(t, "list offsets", ask[*kmsg.ListOffsetsResponse](c, req).Topics[0].Partitions[0].ErrorCode, want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		id := b.followed("t")
+		c := b.dial()
+		defer c.close()
+		wantCode(t, "produce", only(t, ask[*kmsg.ProduceResponse](c, produceRequest(9, 1, "t", values("a")))).ErrorCode, nil)
+		b.newEpoch(id, 0)
+		for version, want := range map[int16]*kerr.Error{1: kerr.LeaderNotAvailable, 4: kerr.LeaderNotAvailable, 5: kerr.OffsetNotAvailable, 11: kerr.OffsetNotAvailable} {
+			req := kmsg.NewPtrListOffsetsRequest()
+			req.Version, req.ReplicaID = version, -1
+			req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1, CurrentLeaderEpoch: -1}}}}
+			wantCode(t, "list offsets", ask[*kmsg.ListOffsetsResponse](c, req).Topics[0].Partitions[0].ErrorCode, want)
+		}
+	})
 }
 
 // What a broker tells of leaders is not older than the question, unless it is cut off.
 func TestAnswersAreNotOlderThanQuestions(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	id := b.withOther("t", otherNode)
-	offsets := b.withOther("__consumer_offsets", otherNode)
-	c := b.dial()
-	defer c.close()
-	led := func() (byMetadata, byPages, coordinator ids.NodeID) {
-		name := "t"
-		req := kmsg.NewPtrMetadataRequest()
-		req.Version, req.Topics = 9, []kmsg.MetadataRequestTopic{{Topic: &name}}
-		pages := kmsg.NewPtrDescribeTopicPartitionsRequest()
-		pages.Topics, pages.ResponsePartitionLimit = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: name}}, 10
-		find := kmsg.NewPtrFindCoordinatorRequest()
-		find.Version, find.CoordinatorKeys = 4, []string{"g"}
-		return ids.NodeID(ask[*kmsg.MetadataResponse](c, req).Topics[0].Partitions[0].Leader),
-			ids.NodeID(ask[*kmsg.DescribeTopicPartitionsResponse](c, pages).Topics[0].Partitions[0].LeaderID),
-			ids.NodeID(ask[*kmsg.FindCoordinatorResponse](c, find).Coordinators[0].NodeID)
-	}
-	leader := otherNode
-	b.handlers.CaughtUp = func(context.Context) error {
-		leader = testNode + otherNode - leader
-		for _, id := range []ids.TopicID{id, offsets} {
-			b.apply(&metadata.PartitionChangeRecord{TopicID: id, PartitionID: 0, Leader: leader})
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		id := b.withOther("t", otherNode)
+		offsets := b.withOther("__consumer_offsets", otherNode)
+		c := b.dial()
+		defer c.close()
+		led := func() (byMetadata, byPages, coordinator ids.NodeID) {
+			name := "t"
+			req := kmsg.NewPtrMetadataRequest()
+			req.Version, req.Topics = 9, []kmsg.MetadataRequestTopic{{Topic: &name}}
+			pages := kmsg.NewPtrDescribeTopicPartitionsRequest()
+			pages.Topics, pages.ResponsePartitionLimit = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: name}}, 10
+			find := kmsg.NewPtrFindCoordinatorRequest()
+			find.Version, find.CoordinatorKeys = 4, []string{"g"}
+			return ids.NodeID(ask[*kmsg.MetadataResponse](c, req).Topics[0].Partitions[0].Leader),
+				ids.NodeID(ask[*kmsg.DescribeTopicPartitionsResponse](c, pages).Topics[0].Partitions[0].LeaderID),
+				ids.NodeID(ask[*kmsg.FindCoordinatorResponse](c, find).Coordinators[0].NodeID)
 		}
-		return nil
-	}
-	if m, p, f := led(); m != testNode || p != otherNode || f != testNode {
-		t.Errorf("led by %d, %d and %d", m, p, f)
-	}
-	b.handlers.CaughtUp = func(ctx context.Context) error {
-		<-ctx.Done()
-		return ctx.Err()
-	}
-	if m, p, f := led(); m != testNode || p != testNode || f != testNode {
-		t.Errorf("cut off: led by %d, %d and %d", m, p, f)
-	}
+		leader := otherNode
+		b.handlers.CaughtUp = func(context.Context) error {
+			leader = testNode + otherNode - leader
+			for _, id := range []ids.TopicID{id, offsets} {
+				b.apply(&metadata.PartitionChangeRecord{TopicID: id, PartitionID: 0, Leader: leader})
+			}
+			return nil
+		}
+		if m, p, f := led(); m != testNode || p != otherNode || f != testNode {
+			t.Errorf("led by %d, %d and %d", m, p, f)
+		}
+		b.handlers.CaughtUp = func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		if m, p, f := led(); m != testNode || p != testNode || f != testNode {
+			t.Errorf("cut off: led by %d, %d and %d", m, p, f)
+		}
+	})
 }
 
 // A write that waits while others are elected is answered with who that is (KIP-951), beside what did not move.
@@ -232,55 +240,59 @@ func lostWhileItWaited(t *testing.T, version int16) {
 
 // A coordinator that hands a topic out answers for its offsets, though its partitions are still being opened, and one that has not heard of it yet looks again.
 func TestOffsetsOfATopicThatIsComing(t *testing.T) {
-	b, c, _ := startGroups(t, func(r *group.Request) (any, error) {
-		if m, ok := r.Message.(*kmsg.OffsetFetchRequest); ok {
-			g := kmsg.NewOffsetFetchResponseGroup()
-			for _, t := range m.Groups[0].Topics {
-				g.Topics = append(g.Topics, kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{noOffset(0, 0)}})
+	synctest.Test(t, func(t *testing.T) {
+		b, c, _ := startGroups(t, func(r *group.Request) (any, error) {
+			if m, ok := r.Message.(*kmsg.OffsetFetchRequest); ok {
+				g := kmsg.NewOffsetFetchResponseGroup()
+				for _, t := range m.Groups[0].Topics {
+					g.Topics = append(g.Topics, kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{noOffset(0, 0)}})
+				}
+				return &kmsg.OffsetFetchResponse{Groups: []kmsg.OffsetFetchResponseGroup{g}}, nil
 			}
-			return &kmsg.OffsetFetchResponse{Groups: []kmsg.OffsetFetchResponseGroup{g}}, nil
+			return kmsg.NewPtrOffsetCommitResponse(), nil
+		})
+		defer b.stop()
+		defer c.close()
+		before := b.handlers.Image()
+		id := b.create("t", 1)
+		after := b.handlers.Image()
+		coming := after
+		b.handlers.Image, b.handlers.PendingImage = func() *metadata.Image { return before }, func() *metadata.Image { return coming }
+		b.handlers.CaughtUp = func(context.Context) error { coming = after; return nil }
+		fetch := &kmsg.OffsetFetchRequest{Version: topicIDsSince, Groups: []kmsg.OffsetFetchRequestGroup{
+			{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{TopicID: id, Partitions: []int32{0}}}}}}
+		commit := &kmsg.OffsetCommitRequest{Version: topicIDsSince, Group: "g", Topics: []kmsg.OffsetCommitRequestTopic{{TopicID: id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}}}}
+		for name, img := range map[string]*metadata.Image{"its partitions are being opened": after, "it has not been heard of": before} {
+			coming = img
+			if topics := ask[*kmsg.OffsetFetchResponse](c, fetch).Groups[0].Topics; len(topics) != 1 || topics[0].TopicID != id || topics[0].Partitions[0].ErrorCode != 0 {
+				t.Errorf("%s: fetched %+v", name, topics)
+			}
+			coming = img
+			if topics := ask[*kmsg.OffsetCommitResponse](c, commit).Topics; len(topics) != 0 {
+				t.Errorf("%s: the commit is refused: %+v", name, topics)
+			}
 		}
-		return kmsg.NewPtrOffsetCommitResponse(), nil
 	})
-	defer b.stop()
-	defer c.close()
-	before := b.handlers.Image()
-	id := b.create("t", 1)
-	after := b.handlers.Image()
-	coming := after
-	b.handlers.Image, b.handlers.PendingImage = func() *metadata.Image { return before }, func() *metadata.Image { return coming }
-	b.handlers.CaughtUp = func(context.Context) error { coming = after; return nil }
-	fetch := &kmsg.OffsetFetchRequest{Version: topicIDsSince, Groups: []kmsg.OffsetFetchRequestGroup{
-		{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{TopicID: id, Partitions: []int32{0}}}}}}
-	commit := &kmsg.OffsetCommitRequest{Version: topicIDsSince, Group: "g", Topics: []kmsg.OffsetCommitRequestTopic{{TopicID: id, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}}}}
-	for name, img := range map[string]*metadata.Image{"its partitions are being opened": after, "it has not been heard of": before} {
-		coming = img
-		if topics := ask[*kmsg.OffsetFetchResponse](c, fetch).Groups[0].Topics; len(topics) != 1 || topics[0].TopicID != id || topics[0].Partitions[0].ErrorCode != 0 {
-			t.Errorf("%s: fetched %+v", name, topics)
-		}
-		coming = img
-		if topics := ask[*kmsg.OffsetCommitResponse](c, commit).Topics; len(topics) != 0 {
-			t.Errorf("%s: the commit is refused: %+v", name, topics)
-		}
-	}
 }
 
 // A broker that is fenced names a controller that is among the brokers it tells of.
 func TestControllerOfAFencedBroker(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.withOther("t", otherNode)
-	c := b.dial()
-	defer c.close()
-	for fenced, want := range map[bool]ids.NodeID{false: testNode, true: otherNode} {
-		self, _ := b.handlers.Image().Broker(testNode)
-		b.apply(&metadata.BrokerChangeRecord{BrokerID: testNode, BrokerEpoch: self.Epoch, Fenced: fenced})
-		req := kmsg.NewPtrDescribeClusterRequest()
-		if got := ask[*kmsg.DescribeClusterResponse](c, req).ControllerID; got != int32(want) {
-			t.Errorf("fenced %v: DescribeCluster names %d", fenced, got)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.withOther("t", otherNode)
+		c := b.dial()
+		defer c.close()
+		for fenced, want := range map[bool]ids.NodeID{false: testNode, true: otherNode} {
+			self, _ := b.handlers.Image().Broker(testNode)
+			b.apply(&metadata.BrokerChangeRecord{BrokerID: testNode, BrokerEpoch: self.Epoch, Fenced: fenced})
+			req := kmsg.NewPtrDescribeClusterRequest()
+			if got := ask[*kmsg.DescribeClusterResponse](c, req).ControllerID; got != int32(want) {
+				t.Errorf("fenced %v: DescribeCluster names %d", fenced, got)
+			}
+			if got := ask[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{}}).ControllerID; got != int32(want) {
+				t.Errorf("fenced %v: Metadata names %d", fenced, got)
+			}
 		}
-		if got := ask[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{}}).ControllerID; got != int32(want) {
-			t.Errorf("fenced %v: Metadata names %d", fenced, got)
-		}
-	}
+	})
 }

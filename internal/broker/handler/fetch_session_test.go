@@ -75,118 +75,126 @@ func wantFetchError(t *testing.T, what string, resp *kmsg.FetchResponse, want *k
 
 // TestFetchSession walks through the life of a session (KIP-227).
 func TestFetchSession(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 3)
-	b.create("u", 1)
-	c := b.dial()
-	defer c.close()
-	c.putTo("t", 1)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 3)
+		b.create("u", 1)
+		c := b.dial()
+		defer c.close()
+		c.putTo("t", 1)
 
-	resp := c.fetch(opening(fetchRequest("t", 0, 0, 1, 2)))
-	id := resp.SessionID
-	wantFetch(t, "a session names all it has", resp, "t-0 t-1:0..1 t-2")
-	if id <= 0 || b.cached() != 1 {
-		t.Fatalf("session %d, %d are cached", id, b.cached())
-	}
-	epoch := int32(0)
-	next := func() *kmsg.FetchRequest { epoch++; return incremental(id, epoch) }
+		resp := c.fetch(opening(fetchRequest("t", 0, 0, 1, 2)))
+		id := resp.SessionID
+		wantFetch(t, "a session names all it has", resp, "t-0 t-1:0..1 t-2")
+		if id <= 0 || b.cached() != 1 {
+			t.Fatalf("session %d, %d are cached", id, b.cached())
+		}
+		epoch := int32(0)
+		next := func() *kmsg.FetchRequest { epoch++; return incremental(id, epoch) }
 
-	wantFetch(t, "data that was not taken comes again", c.fetch(next()), "t-1:0..1")
-	wantFetch(t, "taken", c.fetch(naming(next(), "t", 1, 1)), "")
-	wantFetch(t, "nothing new", c.fetch(next()), "")
-	c.putTo("t", 2)
-	c.putTo("u", 0)
-	wantFetch(t, "only what moved", c.fetch(next()), "t-2:0..1")
-	wantFetch(t, "one more partition", c.fetch(naming(naming(next(), "t", 2, 1), "u", 0, 0)), "u-0:0..1")
-	wantFetch(t, "an end that is news though there are no records", c.fetch(naming(next(), "u", 0, 1)), "")
-	c.putTo("t", 0)
-	c.putTo("t", 1)
-	wantFetch(t, "forgotten partitions are silent", c.fetch(forgetting(next(), "t", 0)), "t-1:1..2")
-	wantFetch(t, "a partition comes back", c.fetch(naming(naming(next(), "t", 0, 0), "t", 1, 2)), "t-0:0..1")
-	if _, err := b.partition("t", 2).DeleteRecords(1); err != nil {
-		t.Fatal(err)
-	}
-	resp = c.fetch(naming(next(), "t", 0, 1))
-	wantFetch(t, "a log start that moved is news", resp, "t-2")
-	if got := firstPartition(t, resp).LogStartOffset; got != 1 {
-		t.Errorf("log start offset %d", got)
-	}
-	wantFetch(t, "out of range", c.fetch(naming(next(), "t", 2, 9)), "t-2=1")
-	wantFetch(t, "an error is told until it ends", c.fetch(next()), "t-2=1")
-	wantFetch(t, "the end of an error is news", c.fetch(naming(next(), "t", 2, 1)), "t-2")
+		wantFetch(t, "data that was not taken comes again", c.fetch(next()), "t-1:0..1")
+		wantFetch(t, "taken", c.fetch(naming(next(), "t", 1, 1)), "")
+		wantFetch(t, "nothing new", c.fetch(next()), "")
+		c.putTo("t", 2)
+		c.putTo("u", 0)
+		wantFetch(t, "only what moved", c.fetch(next()), "t-2:0..1")
+		wantFetch(t, "one more partition", c.fetch(naming(naming(next(), "t", 2, 1), "u", 0, 0)), "u-0:0..1")
+		wantFetch(t, "an end that is news though there are no records", c.fetch(naming(next(), "u", 0, 1)), "")
+		c.putTo("t", 0)
+		c.putTo("t", 1)
+		wantFetch(t, "forgotten partitions are silent", c.fetch(forgetting(next(), "t", 0)), "t-1:1..2")
+		wantFetch(t, "a partition comes back", c.fetch(naming(naming(next(), "t", 0, 0), "t", 1, 2)), "t-0:0..1")
+		if _, err := b.partition("t", 2).DeleteRecords(1); err != nil {
+			t.Fatal(err)
+		}
+		resp = c.fetch(naming(next(), "t", 0, 1))
+		wantFetch(t, "a log start that moved is news", resp, "t-2")
+		if got := firstPartition(t, resp).LogStartOffset; got != 1 {
+			t.Errorf("log start offset %d", got)
+		}
+		wantFetch(t, "out of range", c.fetch(naming(next(), "t", 2, 9)), "t-2=1")
+		wantFetch(t, "an error is told until it ends", c.fetch(next()), "t-2=1")
+		wantFetch(t, "the end of an error is news", c.fetch(naming(next(), "t", 2, 1)), "t-2")
 
-	closing := incremental(id, finalEpoch)
-	if resp := c.fetch(closing); resp.ErrorCode != 0 || resp.SessionID != 0 || b.cached() != 0 {
-		t.Errorf("close: %+v, %d sessions left", resp, b.cached())
-	}
-	wantFetchError(t, "closed", c.fetch(next()), kerr.FetchSessionIDNotFound)
+		closing := incremental(id, finalEpoch)
+		if resp := c.fetch(closing); resp.ErrorCode != 0 || resp.SessionID != 0 || b.cached() != 0 {
+			t.Errorf("close: %+v, %d sessions left", resp, b.cached())
+		}
+		wantFetchError(t, "closed", c.fetch(next()), kerr.FetchSessionIDNotFound)
+	})
 }
 
 func TestFetchSessionErrors(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	topicID := b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	id := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
-	byID := incremental(id, 1)
-	byID.Version = 13
-	for _, tc := range []struct {
-		name string
-		req  *kmsg.FetchRequest
-		want *kerr.Error
-	}{
-		{"unknown session", incremental(id+1, 1), kerr.FetchSessionIDNotFound},
-		{"no session with an epoch", incremental(0, 1), kerr.FetchSessionIDNotFound},
-		{"epoch too new", incremental(id, 2), kerr.InvalidFetchSessionEpoch},
-		{"epoch below all", incremental(id, -2), kerr.InvalidFetchSessionEpoch},
-		{"ids in a session of names", byID, kerr.FetchSessionTopicIDError},
-	} {
-		wantFetchError(t, tc.name, c.fetch(tc.req), tc.want)
-	}
-	if resp := c.fetch(incremental(id, 1)); resp.ErrorCode != 0 {
-		t.Errorf("the session was harmed: error %d", resp.ErrorCode)
-	}
-	wantFetchError(t, "epoch that was served", c.fetch(incremental(id, 1)), kerr.InvalidFetchSessionEpoch)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		topicID := b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		id := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
+		byID := incremental(id, 1)
+		byID.Version = 13
+		for _, tc := range []struct {
+			name string
+			req  *kmsg.FetchRequest
+			want *kerr.Error
+		}{
+			{"unknown session", incremental(id+1, 1), kerr.FetchSessionIDNotFound},
+			{"no session with an epoch", incremental(0, 1), kerr.FetchSessionIDNotFound},
+			{"epoch too new", incremental(id, 2), kerr.InvalidFetchSessionEpoch},
+			{"epoch below all", incremental(id, -2), kerr.InvalidFetchSessionEpoch},
+			{"ids in a session of names", byID, kerr.FetchSessionTopicIDError},
+		} {
+			wantFetchError(t, tc.name, c.fetch(tc.req), tc.want)
+		}
+		if resp := c.fetch(incremental(id, 1)); resp.ErrorCode != 0 {
+			t.Errorf("the session was harmed: error %d", resp.ErrorCode)
+		}
+		wantFetchError(t, "epoch that was served", c.fetch(incremental(id, 1)), kerr.InvalidFetchSessionEpoch)
 
-	ofIDs := opening(fetchRequest("", 0, 0))
-	ofIDs.Version, ofIDs.Topics[0].TopicID = 13, topicID
-	names := incremental(c.fetch(ofIDs).SessionID, 1)
-	wantFetchError(t, "names in a session of ids", c.fetch(names), kerr.FetchSessionTopicIDError)
+		ofIDs := opening(fetchRequest("", 0, 0))
+		ofIDs.Version, ofIDs.Topics[0].TopicID = 13, topicID
+		names := incremental(c.fetch(ofIDs).SessionID, 1)
+		wantFetchError(t, "names in a session of ids", c.fetch(names), kerr.FetchSessionTopicIDError)
+	})
 }
 
 // TestFetchSessionReplaced: opening again with the id of a session ends that one.
 func TestFetchSessionReplaced(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	first := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
-	again := opening(fetchRequest("t", 0, 0))
-	again.SessionID = first
-	second := c.fetch(again).SessionID
-	if second == 0 || second == first || b.cached() != 1 {
-		t.Errorf("session %d after %d, %d are cached", second, first, b.cached())
-	}
-	wantFetchError(t, "the first", c.fetch(incremental(first, 1)), kerr.FetchSessionIDNotFound)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		first := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
+		again := opening(fetchRequest("t", 0, 0))
+		again.SessionID = first
+		second := c.fetch(again).SessionID
+		if second == 0 || second == first || b.cached() != 1 {
+			t.Errorf("session %d after %d, %d are cached", second, first, b.cached())
+		}
+		wantFetchError(t, "the first", c.fetch(incremental(first, 1)), kerr.FetchSessionIDNotFound)
+	})
 }
 
 // TestFetchSessionEmptied: a session without partitions ends, with session id 0 in its last
 // answer. Java: FetchManager.newContext.
 func TestFetchSessionEmptied(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	id := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
-	resp := c.fetch(waiting(forgetting(incremental(id, 1), "t", 0), time.Minute))
-	if resp.ErrorCode != 0 || resp.SessionID != 0 || b.cached() != 0 {
-		t.Errorf("error %d, session %d, %d are cached", resp.ErrorCode, resp.SessionID, b.cached())
-	}
-	wantFetchError(t, "the next", c.fetch(incremental(id, 2)), kerr.FetchSessionIDNotFound)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		id := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
+		resp := c.fetch(waiting(forgetting(incremental(id, 1), "t", 0), time.Minute))
+		if resp.ErrorCode != 0 || resp.SessionID != 0 || b.cached() != 0 {
+			t.Errorf("error %d, session %d, %d are cached", resp.ErrorCode, resp.SessionID, b.cached())
+		}
+		wantFetchError(t, "the next", c.fetch(incremental(id, 2)), kerr.FetchSessionIDNotFound)
+	})
 }
 
 // TestFetchSessionTopicDeleted: a session hears of a deletion, and of the topic's next life.
@@ -221,25 +229,27 @@ func TestFetchSessionTopicDeleted(t *testing.T) {
 
 // TestFetchSessionDeletedBetween: a deletion between two requests is told too.
 func TestFetchSessionDeletedBetween(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	topicID := b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	req := opening(fetchRequest("", 0, 0))
-	req.Version, req.Topics[0].TopicID = 13, topicID
-	id := c.fetch(req).SessionID
-	b.apply(&metadata.RemoveTopicRecord{TopicID: topicID})
-	b.create("t", 1)
-	req = waiting(incremental(id, 1), time.Minute)
-	req.Version = 13
-	resp := c.fetch(req)
-	if code := firstPartition(t, resp).ErrorCode; code != kerr.UnknownTopicID.Code && code != kerr.UnknownTopicOrPartition.Code {
-		t.Errorf("error %d", code)
-	}
-	req = incremental(id, 2)
-	req.Version = 13
-	wantCode(t, "the id of a topic that is no more", firstPartition(t, c.fetch(req)).ErrorCode, kerr.UnknownTopicID)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		topicID := b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		req := opening(fetchRequest("", 0, 0))
+		req.Version, req.Topics[0].TopicID = 13, topicID
+		id := c.fetch(req).SessionID
+		b.apply(&metadata.RemoveTopicRecord{TopicID: topicID})
+		b.create("t", 1)
+		req = waiting(incremental(id, 1), time.Minute)
+		req.Version = 13
+		resp := c.fetch(req)
+		if code := firstPartition(t, resp).ErrorCode; code != kerr.UnknownTopicID.Code && code != kerr.UnknownTopicOrPartition.Code {
+			t.Errorf("error %d", code)
+		}
+		req = incremental(id, 2)
+		req.Version = 13
+		wantCode(t, "the id of a topic that is no more", firstPartition(t, c.fetch(req)).ErrorCode, kerr.UnknownTopicID)
+	})
 }
 
 // TestFetchSessionTwice: a session serves one request at a time.
@@ -343,25 +353,27 @@ func TestLargerFetchSession(t *testing.T) {
 // TestFetchSessionsAreBounded: the partitions of all sessions together are, however they come in, and whoever has no session
 // reads without.
 func TestFetchSessionsAreBounded(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 3)
-	b.handlers.sessions.partitionsMax = 3
-	c := b.dial()
-	defer c.close()
-	first := c.session(0, 1)
-	if id := c.session(0, 1); first == 0 || id != 0 {
-		t.Errorf("sessions %d and %d, want one", first, id)
-	}
-	second := c.session(2)
-	if second == 0 {
-		t.Error("there is no session where there is room")
-	}
-	wantFetch(t, "one that grows", c.fetch(naming(incremental(second, 1), "t", 0, 0)), "t-0")
-	wantFetchError(t, "what has outgrown the bound", c.fetch(incremental(second, 2)), kerr.FetchSessionIDNotFound)
-	if id := c.session(2); id == 0 || b.cached() != 2 {
-		t.Errorf("session %d in the room that it left, %d are cached", id, b.cached())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 3)
+		b.handlers.sessions.partitionsMax = 3
+		c := b.dial()
+		defer c.close()
+		first := c.session(0, 1)
+		if id := c.session(0, 1); first == 0 || id != 0 {
+			t.Errorf("sessions %d and %d, want one", first, id)
+		}
+		second := c.session(2)
+		if second == 0 {
+			t.Error("there is no session where there is room")
+		}
+		wantFetch(t, "one that grows", c.fetch(naming(incremental(second, 1), "t", 0, 0)), "t-0")
+		wantFetchError(t, "what has outgrown the bound", c.fetch(incremental(second, 2)), kerr.FetchSessionIDNotFound)
+		if id := c.session(2); id == 0 || b.cached() != 2 {
+			t.Errorf("session %d in the room that it left, %d are cached", id, b.cached())
+		}
+	})
 }
 
 // TestIdleFetchSessionsMakeRoom: those that nobody uses any more do not keep others from having one.
@@ -413,21 +425,23 @@ func TestFetchSessionRests(t *testing.T) {
 
 // TestFetchSessionFair: what was left out for want of room comes first the next time.
 func TestFetchSessionFair(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 3)
-	c := b.dial()
-	defer c.close()
-	for number := range int32(3) {
-		c.putTo("t", number)
-	}
-	small := func(req *kmsg.FetchRequest) *kmsg.FetchRequest { req.MaxBytes = 10; return req }
-	resp := c.fetch(small(opening(fetchRequest("t", 0, 0, 1, 2))))
-	wantFetch(t, "first", resp, "t-0:0..1 t-1 t-2")
-	id := resp.SessionID
-	wantFetch(t, "second", c.fetch(small(naming(incremental(id, 1), "t", 0, 1))), "t-1:0..1")
-	wantFetch(t, "third", c.fetch(small(naming(incremental(id, 2), "t", 1, 1))), "t-2:0..1")
-	wantFetch(t, "all taken", c.fetch(small(naming(incremental(id, 3), "t", 2, 1))), "")
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 3)
+		c := b.dial()
+		defer c.close()
+		for number := range int32(3) {
+			c.putTo("t", number)
+		}
+		small := func(req *kmsg.FetchRequest) *kmsg.FetchRequest { req.MaxBytes = 10; return req }
+		resp := c.fetch(small(opening(fetchRequest("t", 0, 0, 1, 2))))
+		wantFetch(t, "first", resp, "t-0:0..1 t-1 t-2")
+		id := resp.SessionID
+		wantFetch(t, "second", c.fetch(small(naming(incremental(id, 1), "t", 0, 1))), "t-1:0..1")
+		wantFetch(t, "third", c.fetch(small(naming(incremental(id, 2), "t", 1, 1))), "t-2:0..1")
+		wantFetch(t, "all taken", c.fetch(small(naming(incremental(id, 3), "t", 2, 1))), "")
+	})
 }
 
 // TestFetchSessionLeavesNothing: a batch that found no room in an answer comes with a later one, though nothing moves and the fetches between wait.
@@ -463,29 +477,31 @@ func TestFetchSessionLeavesNothing(t *testing.T) {
 
 // TestFetchSessionChurn: forgetting and naming partitions over and over leaves nothing behind.
 func TestFetchSessionChurn(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 2)
-	c := b.dial()
-	defer c.close()
-	id := c.fetch(opening(fetchRequest("t", 0, 0, 1))).SessionID
-	epoch := int32(1)
-	for range 100 {
-		c.fetch(forgetting(incremental(id, epoch), "t", 1))
-		c.putTo("t", 1)
-		c.fetch(naming(incremental(id, epoch+1), "t", 1, 0))
-		epoch += 2
-	}
-	fs := b.handlers.sessions
-	fs.mu.Lock()
-	s := fs.mu.byID[id].Value.(*fetchSession)
-	fs.mu.Unlock()
-	if len(s.byKey) > 2 || len(s.partitions) != 2 || len(s.queue) > 2 {
-		t.Errorf("%d keys, %d partitions, %d in the queue", len(s.byKey), len(s.partitions), len(s.queue))
-	}
-	if n := b.partition("t", 1).WatcherCount(); n != 1 {
-		t.Errorf("%d watch", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 2)
+		c := b.dial()
+		defer c.close()
+		id := c.fetch(opening(fetchRequest("t", 0, 0, 1))).SessionID
+		epoch := int32(1)
+		for range 100 {
+			c.fetch(forgetting(incremental(id, epoch), "t", 1))
+			c.putTo("t", 1)
+			c.fetch(naming(incremental(id, epoch+1), "t", 1, 0))
+			epoch += 2
+		}
+		fs := b.handlers.sessions
+		fs.mu.Lock()
+		s := fs.mu.byID[id].Value.(*fetchSession)
+		fs.mu.Unlock()
+		if len(s.byKey) > 2 || len(s.partitions) != 2 || len(s.queue) > 2 {
+			t.Errorf("%d keys, %d partitions, %d in the queue", len(s.byKey), len(s.partitions), len(s.queue))
+		}
+		if n := b.partition("t", 1).WatcherCount(); n != 1 {
+			t.Errorf("%d watch", n)
+		}
+	})
 }
 
 // TestFetchSessionModel: whatever a client names, forgets and leaves as it is, it gets all there is from where it reads on, and nothing else.
@@ -573,54 +589,58 @@ func (m *sessionModel) due(most int64) (due []string) {
 // TestFetchSessionOfThousand: with one active partition of a thousand, requests are under 200
 // bytes and answers name one partition.
 func TestFetchSessionOfThousand(t *testing.T) {
-	const partitions = 1000
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", partitions)
-	c := b.dial()
-	defer c.close()
-	all := make([]int32, partitions)
-	for i := range all {
-		all[i] = int32(i)
-	}
-	resp := c.fetch(opening(fetchRequest("t", 0, all...)))
-	if n := len(resp.Topics[0].Partitions); n != partitions {
-		t.Fatalf("%d partitions in the first answer", n)
-	}
-	id, epoch := resp.SessionID, int32(0)
-	c.fetch(incremental(id, 1))
-	const active = 617
-	req := incremental(id, 2)
-	for offset := range int64(20) {
-		c.putTo("t", active)
-		if resp = c.fetch(waiting(req, time.Minute)); c.sentBytes >= 200 {
-			t.Fatalf("a request of %d bytes", c.sentBytes)
+	synctest.Test(t, func(t *testing.T) {
+		const partitions = 1000
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", partitions)
+		c := b.dial()
+		defer c.close()
+		all := make([]int32, partitions)
+		for i := range all {
+			all[i] = int32(i)
 		}
-		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || firstPartition(t, resp).Partition != active {
-			t.Fatalf("answer %s", offsets(t, resp))
+		resp := c.fetch(opening(fetchRequest("t", 0, all...)))
+		if n := len(resp.Topics[0].Partitions); n != partitions {
+			t.Fatalf("%d partitions in the first answer", n)
 		}
-		epoch = int32(offset) + 3
-		req = naming(incremental(id, epoch), "t", active, offset+1)
-	}
+		id, epoch := resp.SessionID, int32(0)
+		c.fetch(incremental(id, 1))
+		const active = 617
+		req := incremental(id, 2)
+		for offset := range int64(20) {
+			c.putTo("t", active)
+			if resp = c.fetch(waiting(req, time.Minute)); c.sentBytes >= 200 {
+				t.Fatalf("a request of %d bytes", c.sentBytes)
+			}
+			if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || firstPartition(t, resp).Partition != active {
+				t.Fatalf("answer %s", offsets(t, resp))
+			}
+			epoch = int32(offset) + 3
+			req = naming(incremental(id, epoch), "t", active, offset+1)
+		}
+	})
 }
 
 // TestFetchSessionEpochWraps: the epoch after the largest is 1.
 func TestFetchSessionEpochWraps(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	id := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
-	fs := b.handlers.sessions
-	fs.mu.Lock()
-	fs.mu.byID[id].Value.(*fetchSession).epoch = 1<<31 - 1
-	fs.mu.Unlock()
-	for _, epoch := range []int32{1<<31 - 1, 1, 2} {
-		if resp := c.fetch(incremental(id, epoch)); resp.ErrorCode != 0 || resp.SessionID != id {
-			t.Errorf("epoch %d: %+v", epoch, resp)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		id := c.fetch(opening(fetchRequest("t", 0, 0))).SessionID
+		fs := b.handlers.sessions
+		fs.mu.Lock()
+		fs.mu.byID[id].Value.(*fetchSession).epoch = 1<<31 - 1
+		fs.mu.Unlock()
+		for _, epoch := range []int32{1<<31 - 1, 1, 2} {
+			if resp := c.fetch(incremental(id, epoch)); resp.ErrorCode != 0 || resp.SessionID != id {
+				t.Errorf("epoch %d: %+v", epoch, resp)
+			}
 		}
-	}
+	})
 }
 
 func TestAFollowerGetsTheHighWatermarkAgainInANewEpoch(t *testing.T) {

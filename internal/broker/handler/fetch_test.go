@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // fetchByName is the newest version of Fetch that names topics.
@@ -101,206 +102,216 @@ func wantFetch(t testing.TB, what string, resp *kmsg.FetchResponse, want string)
 }
 
 func TestFetchEveryVersion(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	id := b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	sent := values("x", "y")
-	c.produce("t", values("x", "y"))
-	for version := int16(4); version <= 18; version++ {
-		req := fetchRequest("t", 0, 0)
-		req.Version, req.Topics[0].TopicID = version, id
-		resp := c.fetch(req)
-		p := firstPartition(t, resp)
-		if p.ErrorCode != 0 || len(p.RecordBatches) != len(sent) || p.HighWatermark != 2 || p.LastStableOffset != 2 {
-			t.Errorf("v%d: %+v", version, p)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		id := b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		sent := values("x", "y")
+		c.produce("t", values("x", "y"))
+		for version := int16(4); version <= 18; version++ {
+			req := fetchRequest("t", 0, 0)
+			req.Version, req.Topics[0].TopicID = version, id
+			resp := c.fetch(req)
+			p := firstPartition(t, resp)
+			if p.ErrorCode != 0 || len(p.RecordBatches) != len(sent) || p.HighWatermark != 2 || p.LastStableOffset != 2 {
+				t.Errorf("v%d: %+v", version, p)
+			}
+			if version >= 13 && resp.Topics[0].TopicID != id || version < 13 && resp.Topics[0].Topic != "t" {
+				t.Errorf("v%d: topic %q %v", version, resp.Topics[0].Topic, resp.Topics[0].TopicID)
+			}
 		}
-		if version >= 13 && resp.Topics[0].TopicID != id || version < 13 && resp.Topics[0].Topic != "t" {
-			t.Errorf("v%d: topic %q %v", version, resp.Topics[0].Topic, resp.Topics[0].TopicID)
-		}
-	}
+	})
 }
 
 func TestFetchErrors(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	id := b.create("t", 1)
-	other := leads(ids.NewUUID(), 0, 0)
-	other.Leader, other.Replicas, other.ISR = testNode+1, []ids.NodeID{testNode + 1}, []ids.NodeID{testNode + 1}
-	b.applyTopic("elsewhere", other.TopicID, other, leads(other.TopicID, 1, 0))
-	c := b.dial()
-	defer c.close()
-	c.produce("t", values("x", "y"))
-	b.newEpoch(id, 0)
-	c.produce("t", values("z"))
-	change := func(f func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) *kmsg.FetchRequest {
-		req := fetchRequest("t", 0, 0)
-		f(req, &req.Topics[0].Partitions[0])
-		return req
-	}
-	for _, tc := range []struct {
-		name string
-		req  *kmsg.FetchRequest
-		want string
-	}{
-		{"unknown topic", fetchRequest("nobody", 0, 0), "nobody-0=3"},
-		{"unknown partition", fetchRequest("t", 0, 7, 0), "t-7=3 t-0:0..3"},
-		{"negative partition", fetchRequest("t", 0, -1), "t--1=3"},
-		{"led elsewhere", fetchRequest("elsewhere", 0, 0), "elsewhere-0=6"},
-		{"at the end", fetchRequest("t", 3, 0), "t-0"},
-		{"beyond the end", fetchRequest("t", 4, 0), "t-0=1"},
-		{"before the start", fetchRequest("t", -1, 0), "t-0=1"},
-		{"within a batch", fetchRequest("t", 1, 0), "t-0:0..3"},
-		{"epoch of now", change(func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) { p.CurrentLeaderEpoch = 1 }), "t-0:0..3"},
-		{"older epoch", change(func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) { p.CurrentLeaderEpoch = 0 }), "t-0=74"},
-		{"newer epoch", change(func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) { p.CurrentLeaderEpoch = 2 }), "t-0=75"},
-		{"a replica", change(func(req *kmsg.FetchRequest, _ *kmsg.FetchRequestTopicPartition) { req.ReplicaID = 9 }), "t-0=31"},
-		{"Kafka's debug reader", change(func(req *kmsg.FetchRequest, _ *kmsg.FetchRequestTopicPartition) { req.ReplicaID = -2 }), "t-0:0..3"},
-		{"no partitions", fetchRequest("t", 0), ""},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			begin := time.Now()
-			wantFetch(t, "fetch", c.fetch(waiting(tc.req, 0)), tc.want)
-			if tc.want != "t-0" { // whatever has an answer does not wait
-				wantFetch(t, "waiting fetch", c.fetch(waiting(tc.req, time.Minute)), tc.want)
-			}
-			if time.Since(begin) > 30*time.Second {
-				t.Error("an error waited for data")
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		id := b.create("t", 1)
+		other := leads(ids.NewUUID(), 0, 0)
+		other.Leader, other.Replicas, other.ISR = testNode+1, []ids.NodeID{testNode + 1}, []ids.NodeID{testNode + 1}
+		b.applyTopic("elsewhere", other.TopicID, other, leads(other.TopicID, 1, 0))
+		c := b.dial()
+		defer c.close()
+		c.produce("t", values("x", "y"))
+		b.newEpoch(id, 0)
+		c.produce("t", values("z"))
+		change := func(f func(*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition)) *kmsg.FetchRequest {
+			req := fetchRequest("t", 0, 0)
+			f(req, &req.Topics[0].Partitions[0])
+			return req
+		}
+		for _, tc := range []struct {
+			name string
+			req  *kmsg.FetchRequest
+			want string
+		}{
+			{"unknown topic", fetchRequest("nobody", 0, 0), "nobody-0=3"},
+			{"unknown partition", fetchRequest("t", 0, 7, 0), "t-7=3 t-0:0..3"},
+			{"negative partition", fetchRequest("t", 0, -1), "t--1=3"},
+			{"led elsewhere", fetchRequest("elsewhere", 0, 0), "elsewhere-0=6"},
+			{"at the end", fetchRequest("t", 3, 0), "t-0"},
+			{"beyond the end", fetchRequest("t", 4, 0), "t-0=1"},
+			{"before the start", fetchRequest("t", -1, 0), "t-0=1"},
+			{"within a batch", fetchRequest("t", 1, 0), "t-0:0..3"},
+			{"epoch of now", change(func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) { p.CurrentLeaderEpoch = 1 }), "t-0:0..3"},
+			{"older epoch", change(func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) { p.CurrentLeaderEpoch = 0 }), "t-0=74"},
+			{"newer epoch", change(func(_ *kmsg.FetchRequest, p *kmsg.FetchRequestTopicPartition) { p.CurrentLeaderEpoch = 2 }), "t-0=75"},
+			{"a replica", change(func(req *kmsg.FetchRequest, _ *kmsg.FetchRequestTopicPartition) { req.ReplicaID = 9 }), "t-0=31"},
+			{"Kafka's debug reader", change(func(req *kmsg.FetchRequest, _ *kmsg.FetchRequestTopicPartition) { req.ReplicaID = -2 }), "t-0:0..3"},
+			{"no partitions", fetchRequest("t", 0), ""},
+		} {
+			virtual.Step(t, tc.name, func(t *testing.T) {
+				begin := time.Now()
+				wantFetch(t, "fetch", c.fetch(waiting(tc.req, 0)), tc.want)
+				if tc.want != "t-0" { // whatever has an answer does not wait
+					wantFetch(t, "waiting fetch", c.fetch(waiting(tc.req, time.Minute)), tc.want)
+				}
+				if time.Since(begin) > 30*time.Second {
+					t.Error("an error waited for data")
+				}
+			})
+		}
+		virtual.Step(t, "isolation level", func(t *testing.T) {
+			req := fetchRequest("t", 0, 0)
+			req.IsolationLevel = 2
+			if resp := c.fetch(req); resp.ErrorCode == 0 {
+				t.Error("an isolation level that does not exist is served")
 			}
 		})
-	}
-	t.Run("isolation level", func(t *testing.T) {
-		req := fetchRequest("t", 0, 0)
-		req.IsolationLevel = 2
-		if resp := c.fetch(req); resp.ErrorCode == 0 {
-			t.Error("an isolation level that does not exist is served")
-		}
-	})
-	t.Run("unknown topic id", func(t *testing.T) {
-		req := fetchRequest("", 0, 0)
-		req.Version, req.Topics[0].TopicID = 13, ids.NewUUID()
-		wantFetch(t, "fetch", c.fetch(req), "-0=100")
-	})
-	t.Run("below a log start that moved", func(t *testing.T) {
-		if _, err := b.partition("t", 0).DeleteRecords(2); err != nil {
-			t.Fatal(err)
-		}
-		wantFetch(t, "fetch", c.fetch(fetchRequest("t", 1, 0)), "t-0=1")
-		resp := c.fetch(fetchRequest("t", 2, 0))
-		wantFetch(t, "fetch", resp, "t-0:2..3")
-		if got := firstPartition(t, resp).LogStartOffset; got != 2 {
-			t.Errorf("log start offset %d", got)
-		}
+		virtual.Step(t, "unknown topic id", func(t *testing.T) {
+			req := fetchRequest("", 0, 0)
+			req.Version, req.Topics[0].TopicID = 13, ids.NewUUID()
+			wantFetch(t, "fetch", c.fetch(req), "-0=100")
+		})
+		virtual.Step(t, "below a log start that moved", func(t *testing.T) {
+			if _, err := b.partition("t", 0).DeleteRecords(2); err != nil {
+				t.Fatal(err)
+			}
+			wantFetch(t, "fetch", c.fetch(fetchRequest("t", 1, 0)), "t-0=1")
+			resp := c.fetch(fetchRequest("t", 2, 0))
+			wantFetch(t, "fetch", resp, "t-0:2..3")
+			if got := firstPartition(t, resp).LogStartOffset; got != 2 {
+				t.Errorf("log start offset %d", got)
+			}
+		})
 	})
 }
 
 // TestFetchOfAnOfflineDirectory: clients before version 6 do not know KAFKA_STORAGE_ERROR, and would give up.
 func TestFetchOfAnOfflineDirectory(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	b.fs.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpWrite}, Path: "*.log", Err: syscall.EIO})
-	_ = ask[*kmsg.ProduceResponse](c, produceRequest(9, -1, "t", values("x"))) // fails, and its directory
-	for version := int16(4); version <= fetchByName; version++ {
-		req := fetchRequest("t", 0, 0)
-		req.Version = version
-		want := "t-0=56"
-		if version < 6 {
-			want = "t-0=6"
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		b.fs.Inject(vfs.Rule{Ops: []vfs.Op{vfs.OpWrite}, Path: "*.log", Err: syscall.EIO})
+		_ = ask[*kmsg.ProduceResponse](c, produceRequest(9, -1, "t", values("x"))) // fails, and its directory
+		for version := int16(4); version <= fetchByName; version++ {
+			req := fetchRequest("t", 0, 0)
+			req.Version = version
+			want := "t-0=56"
+			if version < 6 {
+				want = "t-0=6"
+			}
+			wantFetch(t, fmt.Sprintf("v%d", version), c.fetch(req), want)
 		}
-		wantFetch(t, fmt.Sprintf("v%d", version), c.fetch(req), want)
-	}
+	})
 }
 
 // TestFetchDiverging: a reader whose last epoch ended here before its offset hears where (KIP-595).
 func TestFetchDiverging(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	id := b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	c.produce("t", values("a", "b")) // epoch 0: 0..2
-	b.newEpoch(id, 0)
-	b.newEpoch(id, 0)
-	c.produce("t", values("c")) // epoch 2: 2..3
-	for _, tc := range []struct {
-		name      string
-		from      int64
-		epoch     int32
-		diverging bool
-		wantEpoch int32
-		wantEnd   int64
-	}{
-		{"same log", 3, 2, false, 0, 0},
-		{"same log, an earlier epoch", 2, 0, false, 0, 0},
-		{"an earlier epoch ended before", 3, 0, true, 0, 2},
-		{"an epoch that is not here", 3, 1, true, 0, 2},
-		{"no epoch", 3, -1, false, 0, 0},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			req := fetchRequest("t", tc.from, 0)
-			req.Topics[0].Partitions[0].LastFetchedEpoch = tc.epoch
-			p := firstPartition(t, c.fetch(req))
-			if p.ErrorCode != 0 {
-				t.Fatalf("error %d", p.ErrorCode)
-			}
-			d := p.DivergingEpoch
-			if diverging := d.EndOffset >= 0; diverging != tc.diverging || tc.diverging && (d.Epoch != tc.wantEpoch || d.EndOffset != tc.wantEnd) {
-				t.Errorf("%+v, want %v epoch %d end %d", d, tc.diverging, tc.wantEpoch, tc.wantEnd)
-			}
-			if tc.diverging && len(p.RecordBatches) > 0 {
-				t.Error("records of a log that is another")
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		id := b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		c.produce("t", values("a", "b")) // epoch 0: 0..2
+		b.newEpoch(id, 0)
+		b.newEpoch(id, 0)
+		c.produce("t", values("c")) // epoch 2: 2..3
+		for _, tc := range []struct {
+			name      string
+			from      int64
+			epoch     int32
+			diverging bool
+			wantEpoch int32
+			wantEnd   int64
+		}{
+			{"same log", 3, 2, false, 0, 0},
+			{"same log, an earlier epoch", 2, 0, false, 0, 0},
+			{"an earlier epoch ended before", 3, 0, true, 0, 2},
+			{"an epoch that is not here", 3, 1, true, 0, 2},
+			{"no epoch", 3, -1, false, 0, 0},
+		} {
+			virtual.Step(t, tc.name, func(t *testing.T) {
+				req := fetchRequest("t", tc.from, 0)
+				req.Topics[0].Partitions[0].LastFetchedEpoch = tc.epoch
+				p := firstPartition(t, c.fetch(req))
+				if p.ErrorCode != 0 {
+					t.Fatalf("error %d", p.ErrorCode)
+				}
+				d := p.DivergingEpoch
+				if diverging := d.EndOffset >= 0; diverging != tc.diverging || tc.diverging && (d.Epoch != tc.wantEpoch || d.EndOffset != tc.wantEnd) {
+					t.Errorf("%+v, want %v epoch %d end %d", d, tc.diverging, tc.wantEpoch, tc.wantEnd)
+				}
+				if tc.diverging && len(p.RecordBatches) > 0 {
+					t.Error("records of a log that is another")
+				}
+			})
+		}
+	})
 }
 
 // TestFetchLimits: bounds hold, but for the first batch of an answer (KIP-74).
 func TestFetchLimits(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 3)
-	c := b.dial()
-	defer c.close()
-	payload := strings.Repeat("x", 1000)
-	size := values(payload).SizeBytes()
-	for number := range int32(3) {
-		for range 4 {
-			req := produceRequest(9, -1, "t", values(payload))
-			req.Topics[0].Partitions[0].Partition = number
-			ask[*kmsg.ProduceResponse](c, req)
-		}
-	}
-	for _, tc := range []struct {
-		name         string
-		max, perPart int
-		isolation    int8
-		want         string
-	}{
-		{"room for all", 1 << 20, 1 << 20, 0, "t-0:0..4 t-1:0..4 t-2:0..4"},
-		{"partition bound", 1 << 20, 2*size + 1, 0, "t-0:0..2 t-1:0..2 t-2:0..2"},
-		{"request bound", 5*size + 1, 1 << 20, 0, "t-0:0..4 t-1:0..1 t-2"},
-		{"first batch over both", 10, 10, 0, "t-0:0..1 t-1 t-2"},
-		{"first batch over the partition's", 1 << 20, 10, 0, "t-0:0..1 t-1 t-2"},
-		{"nothing wanted", 0, 0, 0, "t-0:0..1 t-1 t-2"},
-		{"committed alone", 1 << 20, 1 << 20, 1, "t-0:0..4 t-1:0..4 t-2:0..4"},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			req := fetchRequest("t", 0, 0, 1, 2)
-			req.MaxBytes, req.IsolationLevel = int32(tc.max), tc.isolation
-			for i := range req.Topics[0].Partitions {
-				req.Topics[0].Partitions[i].PartitionMaxBytes = int32(tc.perPart)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 3)
+		c := b.dial()
+		defer c.close()
+		payload := strings.Repeat("x", 1000)
+		size := values(payload).SizeBytes()
+		for number := range int32(3) {
+			for range 4 {
+				req := produceRequest(9, -1, "t", values(payload))
+				req.Topics[0].Partitions[0].Partition = number
+				ask[*kmsg.ProduceResponse](c, req)
 			}
-			wantFetch(t, "fetch", c.fetch(req), tc.want)
+		}
+		for _, tc := range []struct {
+			name         string
+			max, perPart int
+			isolation    int8
+			want         string
+		}{
+			{"room for all", 1 << 20, 1 << 20, 0, "t-0:0..4 t-1:0..4 t-2:0..4"},
+			{"partition bound", 1 << 20, 2*size + 1, 0, "t-0:0..2 t-1:0..2 t-2:0..2"},
+			{"request bound", 5*size + 1, 1 << 20, 0, "t-0:0..4 t-1:0..1 t-2"},
+			{"first batch over both", 10, 10, 0, "t-0:0..1 t-1 t-2"},
+			{"first batch over the partition's", 1 << 20, 10, 0, "t-0:0..1 t-1 t-2"},
+			{"nothing wanted", 0, 0, 0, "t-0:0..1 t-1 t-2"},
+			{"committed alone", 1 << 20, 1 << 20, 1, "t-0:0..4 t-1:0..4 t-2:0..4"},
+		} {
+			virtual.Step(t, tc.name, func(t *testing.T) {
+				req := fetchRequest("t", 0, 0, 1, 2)
+				req.MaxBytes, req.IsolationLevel = int32(tc.max), tc.isolation
+				for i := range req.Topics[0].Partitions {
+					req.Topics[0].Partitions[i].PartitionMaxBytes = int32(tc.perPart)
+				}
+				wantFetch(t, "fetch", c.fetch(req), tc.want)
+			})
+		}
+		virtual.Step(t, "order of the request", func(t *testing.T) {
+			req := fetchRequest("t", 0, 2, 0, 1)
+			req.MaxBytes = int32(4 * size)
+			wantFetch(t, "fetch", c.fetch(req), "t-2:0..4 t-0 t-1")
 		})
-	}
-	t.Run("order of the request", func(t *testing.T) {
-		req := fetchRequest("t", 0, 2, 0, 1)
-		req.MaxBytes = int32(4 * size)
-		wantFetch(t, "fetch", c.fetch(req), "t-2:0..4 t-0 t-1")
 	})
 }
 
@@ -555,37 +566,39 @@ func TestFetchReadsWhatIsPromised(t *testing.T) {
 
 // TestFetchCommitted: read_committed ends at the first open transaction, and lists what was aborted.
 func TestFetchCommitted(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 1, "ack.durability", "os")
-	c := b.dial()
-	defer c.close()
-	c.produce("t", values("x"))
-	// Clients cannot write transactions yet, logs can hold them.
-	p := b.partition("t", 0)
-	open := record.NewBuilder()
-	open.ProducerID, open.ProducerEpoch, open.BaseSequence, open.Transactional = 7, 0, 0, true
-	if _, err := p.AppendAsLeader(batch(open, "y"), 1); err != nil {
-		t.Fatal(err)
-	}
-	c.produce("t", values("z"))
-	committed := fetchRequest("t", 0, 0)
-	committed.IsolationLevel = readCommitted
-	resp := c.fetch(committed)
-	wantFetch(t, "committed, open transaction", resp, "t-0:0..1")
-	if got := firstPartition(t, resp); got.LastStableOffset != 1 || got.HighWatermark != 3 {
-		t.Errorf("last stable offset %d, high watermark %d", got.LastStableOffset, got.HighWatermark)
-	}
-	wantFetch(t, "uncommitted", c.fetch(fetchRequest("t", 0, 0)), "t-0:0..3")
-	if _, err := p.AppendAsLeader(record.EndTxnMarker{ProducerID: 7}.Build(time.Now().UnixMilli()), 1); err != nil {
-		t.Fatal(err)
-	}
-	resp = c.fetch(committed)
-	wantFetch(t, "committed, aborted transaction", resp, "t-0:0..4")
-	if got := firstPartition(t, resp).AbortedTransactions; len(got) != 1 || got[0].ProducerID != 7 || got[0].FirstOffset != 1 {
-		t.Errorf("aborted transactions %+v", got)
-	}
-	if got := firstPartition(t, c.fetch(fetchRequest("t", 0, 0))).AbortedTransactions; got != nil {
-		t.Errorf("read_uncommitted hears of aborted transactions %+v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 1, "ack.durability", "os")
+		c := b.dial()
+		defer c.close()
+		c.produce("t", values("x"))
+		// Clients cannot write transactions yet, logs can hold them.
+		p := b.partition("t", 0)
+		open := record.NewBuilder()
+		open.ProducerID, open.ProducerEpoch, open.BaseSequence, open.Transactional = 7, 0, 0, true
+		if _, err := p.AppendAsLeader(batch(open, "y"), 1); err != nil {
+			t.Fatal(err)
+		}
+		c.produce("t", values("z"))
+		committed := fetchRequest("t", 0, 0)
+		committed.IsolationLevel = readCommitted
+		resp := c.fetch(committed)
+		wantFetch(t, "committed, open transaction", resp, "t-0:0..1")
+		if got := firstPartition(t, resp); got.LastStableOffset != 1 || got.HighWatermark != 3 {
+			t.Errorf("last stable offset %d, high watermark %d", got.LastStableOffset, got.HighWatermark)
+		}
+		wantFetch(t, "uncommitted", c.fetch(fetchRequest("t", 0, 0)), "t-0:0..3")
+		if _, err := p.AppendAsLeader(record.EndTxnMarker{ProducerID: 7}.Build(time.Now().UnixMilli()), 1); err != nil {
+			t.Fatal(err)
+		}
+		resp = c.fetch(committed)
+		wantFetch(t, "committed, aborted transaction", resp, "t-0:0..4")
+		if got := firstPartition(t, resp).AbortedTransactions; len(got) != 1 || got[0].ProducerID != 7 || got[0].FirstOffset != 1 {
+			t.Errorf("aborted transactions %+v", got)
+		}
+		if got := firstPartition(t, c.fetch(fetchRequest("t", 0, 0))).AbortedTransactions; got != nil {
+			t.Errorf("read_uncommitted hears of aborted transactions %+v", got)
+		}
+	})
 }

@@ -132,72 +132,76 @@ func internalRequests(broker ids.NodeID) []kmsg.Request {
 
 // Another node's requests reach the controller of this one as they were sent.
 func TestInternalAPIs(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.handlers.LocalController, b.handlers.Controller = b, noController{}
-	c := b.dialAsNode()
-	defer c.close()
-	reqs := internalRequests(otherNode)
-	if got := ask[*kmsg.BrokerRegistrationResponse](c, reqs[0]); got.BrokerEpoch != 12 {
-		t.Errorf("%+v", got)
-	}
-	if got := ask[*kmsg.BrokerHeartbeatResponse](c, reqs[1]); !got.IsFenced {
-		t.Errorf("%+v", got)
-	}
-	wantCode(t, "AlterPartition", ask[*kmsg.AlterPartitionResponse](c, reqs[2]).ErrorCode, kerr.NotController)
-	for i, req := range reqs[:3] {
-		if got := b.mu.nodes[i]; !reflect.DeepEqual(got, req) {
-			t.Errorf("%+v has arrived as %+v", req, got)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.handlers.LocalController, b.handlers.Controller = b, noController{}
+		c := b.dialAsNode()
+		defer c.close()
+		reqs := internalRequests(otherNode)
+		if got := ask[*kmsg.BrokerRegistrationResponse](c, reqs[0]); got.BrokerEpoch != 12 {
+			t.Errorf("%+v", got)
 		}
-	}
-	first := b.image.Load().NextProducerID()
-	got := ask[*kmsg.AllocateProducerIDsResponse](c, reqs[3])
-	if got.ErrorCode != 0 || got.ProducerIDStart != int64(first) || got.ProducerIDLen != producerIDBlock {
-		t.Errorf("%+v", got)
-	}
-	b.handlers.LocalController = refusing{}
-	got = ask[*kmsg.AllocateProducerIDsResponse](c, reqs[3])
-	wantCode(t, "AllocateProducerIDs", got.ErrorCode, kerr.StaleBrokerEpoch)
-	if got.ProducerIDLen != 0 {
-		t.Errorf("%+v", got)
-	}
+		if got := ask[*kmsg.BrokerHeartbeatResponse](c, reqs[1]); !got.IsFenced {
+			t.Errorf("%+v", got)
+		}
+		wantCode(t, "AlterPartition", ask[*kmsg.AlterPartitionResponse](c, reqs[2]).ErrorCode, kerr.NotController)
+		for i, req := range reqs[:3] {
+			if got := b.mu.nodes[i]; !reflect.DeepEqual(got, req) {
+				t.Errorf("%+v has arrived as %+v", req, got)
+			}
+		}
+		first := b.image.Load().NextProducerID()
+		got := ask[*kmsg.AllocateProducerIDsResponse](c, reqs[3])
+		if got.ErrorCode != 0 || got.ProducerIDStart != int64(first) || got.ProducerIDLen != producerIDBlock {
+			t.Errorf("%+v", got)
+		}
+		b.handlers.LocalController = refusing{}
+		got = ask[*kmsg.AllocateProducerIDsResponse](c, reqs[3])
+		wantCode(t, "AllocateProducerIDs", got.ErrorCode, kerr.StaleBrokerEpoch)
+		if got.ProducerIDLen != 0 {
+			t.Errorf("%+v", got)
+		}
+	})
 }
 
 // The client that nodes have and the server of a node understand each other.
 func TestInternalAPIsThroughAClient(t *testing.T) {
-	b := startBroker(t)
-	b.handlers.LocalController, b.handlers.Controller = b, noController{}
-	c := peer.NewClient(peer.ClientConfig{
-		Local: func() peer.Local { return nodeLocal(otherNode) },
-		Dial: func(context.Context, ids.NodeID) (net.Conn, error) {
-			near, far := net.Pipe()
-			b.listener.conns <- far
-			return near, nil
-		},
-		RequestsMax: 100, QueueBytesMax: 1 << 20, ResponseBytesMax: 1 << 20, Logger: slog.New(slog.DiscardHandler),
-	})
-	reqs := internalRequests(otherNode)
-	create := kmsg.NewPtrCreateTopicsRequest()
-	create.Version, create.TimeoutMillis = 7, 60_000
-	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "forwarded"}}
-	for _, req := range append(reqs, create) {
-		resp, err := c.Request(t.Context(), testNode, req)
-		if err != nil || resp.Key() != req.Key() {
-			t.Errorf("%+v, %v", resp, err)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		b.handlers.LocalController, b.handlers.Controller = b, noController{}
+		c := peer.NewClient(peer.ClientConfig{
+			Local: func() peer.Local { return nodeLocal(otherNode) },
+			Dial: func(context.Context, ids.NodeID) (net.Conn, error) {
+				near, far := net.Pipe()
+				b.listener.conns <- far
+				return near, nil
+			},
+			RequestsMax: 100, QueueBytesMax: 1 << 20, ResponseBytesMax: 1 << 20, Logger: slog.New(slog.DiscardHandler),
+		})
+		reqs := internalRequests(otherNode)
+		create := kmsg.NewPtrCreateTopicsRequest()
+		create.Version, create.TimeoutMillis = 7, 60_000
+		create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "forwarded"}}
+		for _, req := range append(reqs, create) {
+			resp, err := c.Request(t.Context(), testNode, req)
+			if err != nil || resp.Key() != req.Key() {
+				t.Errorf("%+v, %v", resp, err)
+			}
 		}
-	}
-	if _, ok := b.image.Load().Topic("forwarded"); !ok {
-		t.Error("the topic was not created")
-	}
-	// A connection that the server closes is no reason not to ask again.
-	if _, err := c.Request(t.Context(), testNode, internalRequests(otherNode + 1)[0]); !errors.Is(err, peer.ErrUnanswered) {
-		t.Errorf("for another broker: %v", err)
-	}
-	if _, err := c.Request(t.Context(), testNode, reqs[1]); err != nil {
-		t.Error(err)
-	}
-	c.Close()
-	b.stop()
+		if _, ok := b.image.Load().Topic("forwarded"); !ok {
+			t.Error("the topic was not created")
+		}
+		// A connection that the server closes is no reason not to ask again.
+		if _, err := c.Request(t.Context(), testNode, internalRequests(otherNode + 1)[0]); !errors.Is(err, peer.ErrUnanswered) {
+			t.Errorf("for another broker: %v", err)
+		}
+		if _, err := c.Request(t.Context(), testNode, reqs[1]); err != nil {
+			t.Error(err)
+		}
+		c.Close()
+		b.stop()
+	})
 }
 
 // fullQuorum takes entries and commits none, as one does whose disks are full.
@@ -283,121 +287,131 @@ func (refusing) Do(_ context.Context, _ controller.Caller, req kmsg.Request) kms
 
 // A client reaches none of it.
 func TestInternalAPIsAreNotForClients(t *testing.T) {
-	internal := slices.DeleteFunc(slices.Clone(brokerAPIs[:]), func(a *API) bool { return a == nil || !a.nodesOnly })
-	if len(internal) != 10 {
-		t.Errorf("%d APIs", len(internal))
-	}
-	for _, a := range internal {
-		b := startBroker(t)
-		for version := range kmsg.RequestForKey(int16(a.Key)).MaxVersion() + 1 {
-			c := b.dial()
-			req := kmsg.RequestForKey(int16(a.Key))
-			req.SetVersion(version)
-			c.send(req)
-			c.wantClosed()
-			c.close()
+	synctest.Test(t, func(t *testing.T) {
+		internal := slices.DeleteFunc(slices.Clone(brokerAPIs[:]), func(a *API) bool { return a == nil || !a.nodesOnly })
+		if len(internal) != 10 {
+			t.Errorf("%d APIs", len(internal))
 		}
-		b.stop()
-		for version := range kmsg.RequestForKey(int16(a.Key)).MaxVersion() + 1 {
-			b.wantLogged("%s version %d is not served", a.Key.Name(), version)
+		for _, a := range internal {
+			b := startBroker(t)
+			for version := range kmsg.RequestForKey(int16(a.Key)).MaxVersion() + 1 {
+				c := b.dial()
+				req := kmsg.RequestForKey(int16(a.Key))
+				req.SetVersion(version)
+				c.send(req)
+				c.wantClosed()
+				c.close()
+			}
+			b.stop()
+			for version := range kmsg.RequestForKey(int16(a.Key)).MaxVersion() + 1 {
+				b.wantLogged("%s version %d is not served", a.Key.Name(), version)
+			}
+			if len(b.mu.nodes) != 0 {
+				t.Errorf("the controller was asked %v", b.mu.nodes)
+			}
 		}
-		if len(b.mu.nodes) != 0 {
-			t.Errorf("the controller was asked %v", b.mu.nodes)
-		}
-	}
+	})
 }
 
 // Nobody is told that there is something for nodes.
 func TestInternalAPIsAreNotAdvertised(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	for _, c := range []*client{b.dial(), b.dialAsNode()} {
-		for version := int16(0); version <= apiVersionsMax; version++ {
-			req := kmsg.NewPtrApiVersionsRequest()
-			req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = version, "a", "1"
-			for _, k := range ask[*kmsg.ApiVersionsResponse](c, req).ApiKeys {
-				if brokerAPIs[k.ApiKey].nodesOnly {
-					t.Errorf("%s is advertised", kmsg.NameForKey(k.ApiKey))
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		for _, c := range []*client{b.dial(), b.dialAsNode()} {
+			for version := int16(0); version <= apiVersionsMax; version++ {
+				req := kmsg.NewPtrApiVersionsRequest()
+				req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = version, "a", "1"
+				for _, k := range ask[*kmsg.ApiVersionsResponse](c, req).ApiKeys {
+					if brokerAPIs[k.ApiKey].nodesOnly {
+						t.Errorf("%s is advertised", kmsg.NameForKey(k.ApiKey))
+					}
 				}
 			}
+			c.close()
 		}
-		c.close()
-	}
-	for _, a := range APIs() {
-		if a.nodesOnly {
-			t.Errorf("%s is for everybody", a.Key.Name())
+		for _, a := range APIs() {
+			if a.nodesOnly {
+				t.Errorf("%s is for everybody", a.Key.Name())
+			}
 		}
-	}
+	})
 }
 
 // A node speaks for itself alone.
 func TestInternalAPIsOfAnotherBroker(t *testing.T) {
-	for _, broker := range []ids.NodeID{testNode, otherNode + 1, -1} {
-		b := startBroker(t)
-		b.handlers.LocalController = b
-		for _, req := range internalRequests(broker) {
-			c := b.dialAsNode()
-			c.send(req)
-			c.wantClosed()
-			c.close()
+	synctest.Test(t, func(t *testing.T) {
+		for _, broker := range []ids.NodeID{testNode, otherNode + 1, -1} {
+			b := startBroker(t)
+			b.handlers.LocalController = b
+			for _, req := range internalRequests(broker) {
+				c := b.dialAsNode()
+				c.send(req)
+				c.wantClosed()
+				c.close()
+			}
+			b.stop()
+			for _, req := range internalRequests(broker) {
+				b.wantLogged("%s request for broker %d was sent by another node (node %d", kmsg.NameForKey(req.Key()), broker, otherNode)
+			}
+			if len(b.mu.nodes) != 0 {
+				t.Errorf("the controller was asked %v", b.mu.nodes)
+			}
+			if next := b.image.Load().NextProducerID(); next != 0 {
+				t.Errorf("producer ids below %d are handed out", next)
+			}
 		}
-		b.stop()
-		for _, req := range internalRequests(broker) {
-			b.wantLogged("%s request for broker %d was sent by another node (node %d", kmsg.NameForKey(req.Key()), broker, otherNode)
-		}
-		if len(b.mu.nodes) != 0 {
-			t.Errorf("the controller was asked %v", b.mu.nodes)
-		}
-		if next := b.image.Load().NextProducerID(); next != 0 {
-			t.Errorf("producer ids below %d are handed out", next)
-		}
-	}
+	})
 }
 
 // Versions that no node uses are not served, to nodes either.
 func TestInternalAPIVersions(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	for _, req := range internalRequests(otherNode) {
-		for version := int16(-1); version <= req.MaxVersion()+1; version++ {
-			if _, got := b.handlers.BrokerListener().Policy(req.Key(), version, true); got != (version == req.GetVersion()) {
-				t.Errorf("%s version %d: %v", kmsg.NameForKey(req.Key()), version, got)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		for _, req := range internalRequests(otherNode) {
+			for version := int16(-1); version <= req.MaxVersion()+1; version++ {
+				if _, got := b.handlers.BrokerListener().Policy(req.Key(), version, true); got != (version == req.GetVersion()) {
+					t.Errorf("%s version %d: %v", kmsg.NameForKey(req.Key()), version, got)
+				}
 			}
 		}
-	}
+	})
 }
 
 // What a node forwards is decided by the controller here, for that node, and never forwarded again.
 func TestForwardedRequests(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.handlers.LocalController, b.handlers.Controller = b, noController{}
-	c := b.dialAsNode()
-	defer c.close()
-	asked := 0
-	for _, a := range APIs() {
-		req := kmsg.RequestForKey(int16(a.Key))
-		// What kmsg says is for a controller, and two that it takes for the broker's.
-		if _, admin := req.(kmsg.AdminRequest); !admin && a.Key != kmsg.AlterConfigs && a.Key != kmsg.IncrementalAlterConfigs {
-			continue
-		}
-		asked++
-		for version := a.Min; version <= a.Max; version++ {
-			req.SetVersion(version)
-			resp := ask[kmsg.Response](c, req)
-			switch resp := resp.(type) {
-			case *kmsg.IncrementalAlterConfigsResponse:
-				if got := resp.Resources[0].ResourceName; got != fmt.Sprint(otherNode) {
-					t.Errorf("configs of broker %s", got)
-				}
-			case *kmsg.AlterConfigsResponse:
-				if got := resp.Resources[0].ResourceName; got != fmt.Sprint(otherNode) {
-					t.Errorf("configs of broker %s", got)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.handlers.LocalController, b.handlers.Controller = b, noController{}
+		c := b.dialAsNode()
+		defer c.close()
+		asked := 0
+		for _, a := range APIs() {
+			req := kmsg.RequestForKey(int16(a.Key))
+			// What kmsg says is for a controller, and two that it takes for the broker's.
+			if _, admin := req.(kmsg.AdminRequest); !admin && a.Key != kmsg.AlterConfigs && a.Key != kmsg.IncrementalAlterConfigs {
+				continue
+			}
+			asked++
+			for version := a.Min; version <= a.Max; version++ {
+				req.SetVersion(version)
+				resp := ask[kmsg.Response](c, req)
+				switch resp := resp.(type) {
+				case *kmsg.IncrementalAlterConfigsResponse:
+					if got := resp.Resources[0].ResourceName; got != fmt.Sprint(otherNode) {
+						t.Errorf("configs of broker %s", got)
+					}
+				case *kmsg.AlterConfigsResponse:
+					if got := resp.Resources[0].ResourceName; got != fmt.Sprint(otherNode) {
+						t.Errorf("configs of broker %s", got)
+					}
 				}
 			}
 		}
-	}
-	if asked < 10 {
-		t.Errorf("%d APIs", asked)
-	}
+		if asked < 10 {
+			t.Errorf("%d APIs", asked)
+		}
+	})
 }

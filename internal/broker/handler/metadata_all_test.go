@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/acl"
 )
@@ -29,44 +30,48 @@ func expectAllTopics(t *testing.T, describe func(*kmsg.MetadataRequest) *kmsg.Me
 }
 
 func TestAllTopicsEqualTheNamedOnes(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	c := b.dial()
-	defer c.close()
-	var names []string
-	for _, count := range []int{0, 1, 3, 130} { // the last count takes two bytes
-		for i := len(names); i < count; i++ {
-			names = append(names, fmt.Sprintf("t%03d", i))
-			b.create(names[i], 3-i%3)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		c := b.dial()
+		defer c.close()
+		var names []string
+		for _, count := range []int{0, 1, 3, 130} { // the last count takes two bytes
+			for i := len(names); i < count; i++ {
+				names = append(names, fmt.Sprintf("t%03d", i))
+				b.create(names[i], 3-i%3)
+			}
+			expectAllTopics(t, func(req *kmsg.MetadataRequest) *kmsg.MetadataResponse { return ask[*kmsg.MetadataResponse](c, req) }, names...)
 		}
-		expectAllTopics(t, func(req *kmsg.MetadataRequest) *kmsg.MetadataResponse { return ask[*kmsg.MetadataResponse](c, req) }, names...)
-	}
+	})
 }
 
 func TestAllTopicsAreThoseThatMayBeDescribed(t *testing.T) {
-	b := startSecured(t)
-	defer b.stop()
-	c := b.dial()
-	defer c.close()
-	describe := func(req *kmsg.MetadataRequest) *kmsg.MetadataResponse { return ask[*kmsg.MetadataResponse](c, req) }
-	b.create("open", 2)
-	b.grant(acl.Describe, "open")
-	expectAllTopics(t, describe, "open")
+	synctest.Test(t, func(t *testing.T) {
+		b := startSecured(t)
+		defer b.stop()
+		c := b.dial()
+		defer c.close()
+		describe := func(req *kmsg.MetadataRequest) *kmsg.MetadataResponse { return ask[*kmsg.MetadataResponse](c, req) }
+		b.create("open", 2)
+		b.grant(acl.Describe, "open")
+		expectAllTopics(t, describe, "open")
 
-	// The shared list is of a later image than the one that the client's rights were first checked in.
-	images := []*metadata.Image{b.handlers.Image()}
-	b.create("secret", 1)
-	expectAllTopics(t, describe, "open")
-	images = append(images, b.handlers.Image())
-	h := &Handlers{authorizer: b.handlers.authorizer}
-	h.Image = func() (img *metadata.Image) {
-		img, images = images[0], images[1:]
-		return img
-	}
-	a := &access{h: h, rules: images[1].ACLs(), who: acl.Subject{Principal: "User:ANONYMOUS"}}
-	if _, img := h.topicListFor(a, topicForm{}); img.TopicCount() != 1 || len(images) > 0 {
-		t.Errorf("the list has %d topics, and %d images were not looked at", img.TopicCount(), len(images))
-	}
+		// The shared list is of a later image than the one that the client's rights were first checked in.
+		images := []*metadata.Image{b.handlers.Image()}
+		b.create("secret", 1)
+		expectAllTopics(t, describe, "open")
+		images = append(images, b.handlers.Image())
+		h := &Handlers{authorizer: b.handlers.authorizer}
+		h.Image = func() (img *metadata.Image) {
+			img, images = images[0], images[1:]
+			return img
+		}
+		a := &access{h: h, rules: images[1].ACLs(), who: acl.Subject{Principal: "User:ANONYMOUS"}}
+		if _, img := h.topicListFor(a, topicForm{}); img.TopicCount() != 1 || len(images) > 0 {
+			t.Errorf("the list has %d topics, and %d images were not looked at", img.TopicCount(), len(images))
+		}
+	})
 }
 
 func TestAListIsSharedUnlessItIsTooOld(t *testing.T) {

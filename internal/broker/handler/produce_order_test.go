@@ -57,60 +57,64 @@ func TestBatchesBehindARefusedOne(t *testing.T) {
 }
 
 func TestTransactionalBatchesBehindARejectedOneAreRetriable(t *testing.T) {
-	b := startBroker(t, "transaction.partition.verification.enable", "false")
-	defer b.stop()
-	b.apply(&metadata.FeatureLevelRecord{Name: metadata.VersionFeature, FeatureLevel: metadata.TransactionsVersion})
-	c := b.dial()
-	defer c.close()
-	at := func(sequence int32) []byte { return fromAt(7, 0, sequence, true, time.Now().UnixMilli()) }
-	send := func(records []byte, want *kerr.Error) {
-		t.Helper()
-		req := produceRequest(9, 1, "t", records)
-		req.TransactionID = new("txn")
-		wantCode(t, "produce", only(t, ask[*kmsg.ProduceResponse](c, req)).ErrorCode, want)
-	}
-	send(at(0), kerr.UnknownTopicOrPartition)
-	b.create("t", 1)
-	send(at(1), kerr.NotEnoughReplicas) // the log does not know the producer yet
-	send(at(0), nil)
-	send(at(2), kerr.OutOfOrderSequenceNumber) // a real gap
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t, "transaction.partition.verification.enable", "false")
+		defer b.stop()
+		b.apply(&metadata.FeatureLevelRecord{Name: metadata.VersionFeature, FeatureLevel: metadata.TransactionsVersion})
+		c := b.dial()
+		defer c.close()
+		at := func(sequence int32) []byte { return fromAt(7, 0, sequence, true, time.Now().UnixMilli()) }
+		send := func(records []byte, want *kerr.Error) {
+			t.Helper()
+			req := produceRequest(9, 1, "t", records)
+			req.TransactionID = new("txn")
+			wantCode(t, "produce", only(t, ask[*kmsg.ProduceResponse](c, req)).ErrorCode, want)
+		}
+		send(at(0), kerr.UnknownTopicOrPartition)
+		b.create("t", 1)
+		send(at(1), kerr.NotEnoughReplicas) // the log does not know the producer yet
+		send(at(0), nil)
+		send(at(2), kerr.OutOfOrderSequenceNumber) // a real gap
 
-	damaged := at(1)
-	damaged[len(damaged)-1]++
-	send(damaged, kerr.CorruptMessage)
-	for i := range int32(rejectedInFlight) {
-		send(at(2+i), kerr.NotEnoughReplicas)
-	}
-	send(at(2), kerr.OutOfOrderSequenceNumber) // the producer has not retried sequence 1
-	send(at(1), nil)
-	send(at(2), nil)
+		damaged := at(1)
+		damaged[len(damaged)-1]++
+		send(damaged, kerr.CorruptMessage)
+		for i := range int32(rejectedInFlight) {
+			send(at(2+i), kerr.NotEnoughReplicas)
+		}
+		send(at(2), kerr.OutOfOrderSequenceNumber) // the producer has not retried sequence 1
+		send(at(1), nil)
+		send(at(2), nil)
+	})
 }
 
 // A client that is refused for many producers costs the broker no more than some.
 func TestRefusedBatchesAreBounded(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	c := b.dial()
-	defer c.close()
-	req := produceRequest(9, 1, "t", nil)
-	req.Topics[0].Partitions = nil
-	for id := range ids.ProducerID(rejectedMax + 1) {
-		req.Topics[0].Partitions = append(req.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Records: from(id, 0, 0, "x")})
-	}
-	ask[*kmsg.ProduceResponse](c, req)
-	b.create("t", 1)
-	taken := 0
-	for i := range req.Topics[0].Partitions {
-		req.Topics[0].Partitions[i].Records = from(ids.ProducerID(i), 0, 1, "x")
-	}
-	for _, p := range ask[*kmsg.ProduceResponse](c, req).Topics[0].Partitions {
-		if p.ErrorCode == 0 {
-			taken++
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		c := b.dial()
+		defer c.close()
+		req := produceRequest(9, 1, "t", nil)
+		req.Topics[0].Partitions = nil
+		for id := range ids.ProducerID(rejectedMax + 1) {
+			req.Topics[0].Partitions = append(req.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Records: from(id, 0, 0, "x")})
 		}
-	}
-	if taken != 1 {
-		t.Errorf("%d batches behind one that was refused were taken, want 1", taken)
-	}
+		ask[*kmsg.ProduceResponse](c, req)
+		b.create("t", 1)
+		taken := 0
+		for i := range req.Topics[0].Partitions {
+			req.Topics[0].Partitions[i].Records = from(ids.ProducerID(i), 0, 1, "x")
+		}
+		for _, p := range ask[*kmsg.ProduceResponse](c, req).Topics[0].Partitions {
+			if p.ErrorCode == 0 {
+				taken++
+			}
+		}
+		if taken != 1 {
+			t.Errorf("%d batches behind one that was refused were taken, want 1", taken)
+		}
+	})
 }
 
 func TestRefusedBatchesAreDroppedWithTheirConnection(t *testing.T) {

@@ -13,9 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/log"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // values makes a batch of one record a value, with the time of now.
@@ -91,56 +93,60 @@ func (c *client) produce(topic string, b record.Batch) int64 {
 
 // A topic with LogAppendTime answers with the time of the append, a duplicate with that of the producer's last batch.
 func TestProduceLogAppendTime(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 1, "message.timestamp.type", "LogAppendTime")
-	c := b.dial()
-	defer c.close()
-	ask1 := func(batch record.Batch) kmsg.ProduceResponseTopicPartition {
-		return only(t, ask[*kmsg.ProduceResponse](c, produceRequest(latest, -1, "t", batch)))
-	}
-	before := time.Now().UnixMilli()
-	old := record.NewBuilder().Append(1000, nil, []byte("x")).MustBuild()
-	p := ask1(old)
-	wantCode(t, "append", p.ErrorCode, nil)
-	if p.LogAppendTime < before || p.LogAppendTime > time.Now().UnixMilli() {
-		t.Errorf("append time %d, sent at %d", p.LogAppendTime, before)
-	}
-	first := ask1(from(7, 0, 0, "a"))
-	again := ask1(from(7, 0, 0, "a"))
-	if again.BaseOffset != first.BaseOffset || again.LogAppendTime != first.LogAppendTime {
-		t.Errorf("%+v, and again %+v", first, again)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 1, "message.timestamp.type", "LogAppendTime")
+		c := b.dial()
+		defer c.close()
+		ask1 := func(batch record.Batch) kmsg.ProduceResponseTopicPartition {
+			return only(t, ask[*kmsg.ProduceResponse](c, produceRequest(latest, -1, "t", batch)))
+		}
+		before := time.Now().UnixMilli()
+		old := record.NewBuilder().Append(1000, nil, []byte("x")).MustBuild()
+		p := ask1(old)
+		wantCode(t, "append", p.ErrorCode, nil)
+		if p.LogAppendTime < before || p.LogAppendTime > time.Now().UnixMilli() {
+			t.Errorf("append time %d, sent at %d", p.LogAppendTime, before)
+		}
+		first := ask1(from(7, 0, 0, "a"))
+		again := ask1(from(7, 0, 0, "a"))
+		if again.BaseOffset != first.BaseOffset || again.LogAppendTime != first.LogAppendTime {
+			t.Errorf("%+v, and again %+v", first, again)
+		}
+	})
 }
 
 // compression.type has batches stored with its codec, whatever they came with.
 func TestProduceRecompresses(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	c := b.dial()
-	defer c.close()
-	for name, codec := range map[string]record.Codec{"uncompressed": record.None, "gzip": record.Gzip, "snappy": record.Snappy, "lz4": record.LZ4, "zstd": record.Zstd} {
-		b.create(name, 1, "compression.type", name)
-		for sent := record.None; sent <= record.Zstd; sent++ {
-			made, err := record.NewBuilder().Append(1, []byte("k"), []byte("v")).Build(sent)
-			if err != nil {
-				t.Fatal(err)
-			}
-			at := c.produce(name, made)
-			s, err := b.partition(name, 0).Log().Read(ids.Offset(at), ids.Offset(at+1), 1<<20, true)
-			if err != nil {
-				t.Fatal(err)
-			}
-			p := make([]byte, s.Len())
-			if _, err := s.ReadInto(p); err != nil && err != io.EOF {
-				t.Fatal(err)
-			}
-			s.Release()
-			if stored := record.Batch(p); stored.Attributes().Codec() != codec || !stored.CheckCRC() || stored.BaseOffset() != ids.Offset(at) {
-				t.Errorf("%s to %s is stored as %+v", sent, name, stored.Header())
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		c := b.dial()
+		defer c.close()
+		for name, codec := range map[string]record.Codec{"uncompressed": record.None, "gzip": record.Gzip, "snappy": record.Snappy, "lz4": record.LZ4, "zstd": record.Zstd} {
+			b.create(name, 1, "compression.type", name)
+			for sent := record.None; sent <= record.Zstd; sent++ {
+				made, err := record.NewBuilder().Append(1, []byte("k"), []byte("v")).Build(sent)
+				if err != nil {
+					t.Fatal(err)
+				}
+				at := c.produce(name, made)
+				s, err := b.partition(name, 0).Log().Read(ids.Offset(at), ids.Offset(at+1), 1<<20, true)
+				if err != nil {
+					t.Fatal(err)
+				}
+				p := make([]byte, s.Len())
+				if _, err := s.ReadInto(p); err != nil && err != io.EOF {
+					t.Fatal(err)
+				}
+				s.Release()
+				if stored := record.Batch(p); stored.Attributes().Codec() != codec || !stored.CheckCRC() || stored.BaseOffset() != ids.Offset(at) {
+					t.Errorf("%s to %s is stored as %+v", sent, name, stored.Header())
+				}
 			}
 		}
-	}
+	})
 }
 
 // latest is the newest version of Produce that names topics.
@@ -295,224 +301,242 @@ func startProduce(t *testing.T) (*broker, *client) {
 
 // TestNoMessageForLibrdkafka: it would give its application the memory of a message that it has freed.
 func TestNoMessageForLibrdkafka(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	for name, tells := range map[string]bool{"librdkafka": false, "confluent-kafka-python": true} {
-		c := b.dial()
-		ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: name, ClientSoftwareVersion: "2.4.0"})
-		req := kmsg.NewPtrProduceRequest()
-		req.Version, req.Acks = 9, 1
-		req.Topics = []kmsg.ProduceRequestTopic{{Topic: "nosuch", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: values("x")}}}}
-		p := ask[*kmsg.ProduceResponse](c, req).Topics[0].Partitions[0]
-		if p.ErrorCode == 0 || (p.ErrorMessage != nil && *p.ErrorMessage != "") != tells {
-			t.Errorf("%s is told %d and %v", name, p.ErrorCode, p.ErrorMessage)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		for name, tells := range map[string]bool{"librdkafka": false, "confluent-kafka-python": true} {
+			c := b.dial()
+			ask[*kmsg.ApiVersionsResponse](c, &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: name, ClientSoftwareVersion: "2.4.0"})
+			req := kmsg.NewPtrProduceRequest()
+			req.Version, req.Acks = 9, 1
+			req.Topics = []kmsg.ProduceRequestTopic{{Topic: "nosuch", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: values("x")}}}}
+			p := ask[*kmsg.ProduceResponse](c, req).Topics[0].Partitions[0]
+			if p.ErrorCode == 0 || (p.ErrorMessage != nil && *p.ErrorMessage != "") != tells {
+				t.Errorf("%s is told %d and %v", name, p.ErrorCode, p.ErrorMessage)
+			}
+			c.close()
 		}
-		c.close()
-	}
+	})
 }
 
 // TestProduceRefusals has one case for each row of what Apache Kafka refuses.
 func TestProduceRefusals(t *testing.T) {
-	b, c := startProduce(t)
-	defer b.stop()
-	defer c.close()
-	for _, tc := range refusals(t) {
-		t.Run(tc.name, func(t *testing.T) {
-			if c.id = "test"; tc.client != "" {
-				c.id = tc.client
-			}
-			p := only(t, ask[*kmsg.ProduceResponse](c, tc.request()))
-			wantCode(t, "produce", p.ErrorCode, tc.want)
-			if refused := p.BaseOffset < 0; refused != (tc.want != nil) {
-				t.Errorf("base offset %d", p.BaseOffset)
-			}
-			if tc.record >= 0 && (len(p.ErrorRecords) != 1 || p.ErrorRecords[0].RelativeOffset != tc.record) {
-				t.Errorf("records to blame: %+v, want %d", p.ErrorRecords, tc.record)
-			}
-			if tc.want != nil && c.id == "test" && tc.version == 0 && p.ErrorMessage == nil {
-				t.Error("no message says why")
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b, c := startProduce(t)
+		defer b.stop()
+		defer c.close()
+		for _, tc := range refusals(t) {
+			virtual.Step(t, tc.name, func(t *testing.T) {
+				if c.id = "test"; tc.client != "" {
+					c.id = tc.client
+				}
+				p := only(t, ask[*kmsg.ProduceResponse](c, tc.request()))
+				wantCode(t, "produce", p.ErrorCode, tc.want)
+				if refused := p.BaseOffset < 0; refused != (tc.want != nil) {
+					t.Errorf("base offset %d", p.BaseOffset)
+				}
+				if tc.record >= 0 && (len(p.ErrorRecords) != 1 || p.ErrorRecords[0].RelativeOffset != tc.record) {
+					t.Errorf("records to blame: %+v, want %d", p.ErrorRecords, tc.record)
+				}
+				if tc.want != nil && c.id == "test" && tc.version == 0 && p.ErrorMessage == nil {
+					t.Error("no message says why")
+				}
+			})
+		}
+	})
 }
 
 // TestProduceRefusedWithoutAcks: with acks=0 nobody hears of an error but by the end of the connection.
 func TestProduceRefusedWithoutAcks(t *testing.T) {
-	b, c := startProduce(t)
-	defer b.stop()
-	defer c.close()
-	for _, tc := range refusals(t) {
-		if tc.acks != 0 {
-			continue
+	synctest.Test(t, func(t *testing.T) {
+		b, c := startProduce(t)
+		defer b.stop()
+		defer c.close()
+		for _, tc := range refusals(t) {
+			if tc.acks != 0 {
+				continue
+			}
+			virtual.Step(t, tc.name, func(t *testing.T) {
+				c := b.dial()
+				defer c.close()
+				if tc.client != "" {
+					c.id = tc.client
+				}
+				req := tc.request()
+				req.Acks = 0
+				c.send(req)
+				if tc.want != nil {
+					c.wantClosed()
+					return
+				}
+				c.read++ // that request has no answer
+				ask[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest())
+			})
 		}
-		t.Run(tc.name, func(t *testing.T) {
-			c := b.dial()
-			defer c.close()
-			if tc.client != "" {
-				c.id = tc.client
-			}
-			req := tc.request()
-			req.Acks = 0
-			c.send(req)
-			if tc.want != nil {
-				c.wantClosed()
-				return
-			}
-			c.read++ // that request has no answer
-			ask[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest())
-		})
-	}
+	})
 }
 
 func TestProduceByTopicID(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	id := b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	for _, tc := range []struct {
-		name string
-		id   ids.TopicID
-		want *kerr.Error
-	}{
-		{"the topic's", id, nil},
-		{"unknown", ids.NewUUID(), kerr.UnknownTopicID},
-		{"zero", ids.ZeroUUID, kerr.UnknownTopicID},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			req := produceRequest(13, -1, "", values("x"))
-			req.Topics[0].TopicID = tc.id
-			p := only(t, ask[*kmsg.ProduceResponse](c, req))
-			wantCode(t, "produce", p.ErrorCode, tc.want)
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		id := b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		for _, tc := range []struct {
+			name string
+			id   ids.TopicID
+			want *kerr.Error
+		}{
+			{"the topic's", id, nil},
+			{"unknown", ids.NewUUID(), kerr.UnknownTopicID},
+			{"zero", ids.ZeroUUID, kerr.UnknownTopicID},
+		} {
+			virtual.Step(t, tc.name, func(t *testing.T) {
+				req := produceRequest(13, -1, "", values("x"))
+				req.Topics[0].TopicID = tc.id
+				p := only(t, ask[*kmsg.ProduceResponse](c, req))
+				wantCode(t, "produce", p.ErrorCode, tc.want)
+			})
+		}
+	})
 }
 
 // TestProduceEveryVersion writes one batch in each version that is served, and each
 // number of acks.
 func TestProduceEveryVersion(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	id := b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	offset := int64(0)
-	for version := int16(3); version <= 13; version++ {
-		for _, acks := range []int16{-1, 1, 0} {
-			req := produceRequest(version, acks, "t", values("x", "y"))
-			req.Topics[0].TopicID = id
-			c.send(req)
-			if acks == 0 {
-				c.read++
-			} else {
-				p := only(t, answer[*kmsg.ProduceResponse](c, req))
-				wantCode(t, "produce", p.ErrorCode, nil)
-				if p.BaseOffset != offset || p.LogAppendTime != -1 || version >= 5 && p.LogStartOffset != 0 {
-					t.Errorf("v%d acks %d: %+v, want base offset %d", version, acks, p, offset)
-				}
-			}
-			offset += 2
-		}
-	}
-	for version := int16(0); version < 3; version++ {
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		id := b.create("t", 1)
 		c := b.dial()
-		c.send(produceRequest(version, 1, "t", nil))
-		c.wantClosed()
-		c.close()
-	}
+		defer c.close()
+		offset := int64(0)
+		for version := int16(3); version <= 13; version++ {
+			for _, acks := range []int16{-1, 1, 0} {
+				req := produceRequest(version, acks, "t", values("x", "y"))
+				req.Topics[0].TopicID = id
+				c.send(req)
+				if acks == 0 {
+					c.read++
+				} else {
+					p := only(t, answer[*kmsg.ProduceResponse](c, req))
+					wantCode(t, "produce", p.ErrorCode, nil)
+					if p.BaseOffset != offset || p.LogAppendTime != -1 || version >= 5 && p.LogStartOffset != 0 {
+						t.Errorf("v%d acks %d: %+v, want base offset %d", version, acks, p, offset)
+					}
+				}
+				offset += 2
+			}
+		}
+		for version := int16(0); version < 3; version++ {
+			c := b.dial()
+			c.send(produceRequest(version, 1, "t", nil))
+			c.wantClosed()
+			c.close()
+		}
+	})
 }
 
 func TestProduceDuplicates(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	const kept = 5 // batches of a producer that are known again
-	for i := range int32(kept + 2) {
-		if got := c.produce("t", from(8, 0, i*2, "x", "y")); got != int64(i*2) {
-			t.Fatalf("batch %d at %d", i, got)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		const kept = 5 // batches of a producer that are known again
+		for i := range int32(kept + 2) {
+			if got := c.produce("t", from(8, 0, i*2, "x", "y")); got != int64(i*2) {
+				t.Fatalf("batch %d at %d", i, got)
+			}
 		}
-	}
-	for i := int32(2); i < kept+2; i++ {
-		if got := c.produce("t", from(8, 0, i*2, "x", "y")); got != int64(i*2) {
-			t.Errorf("duplicate of batch %d answers %d", i, got)
+		for i := int32(2); i < kept+2; i++ {
+			if got := c.produce("t", from(8, 0, i*2, "x", "y")); got != int64(i*2) {
+				t.Errorf("duplicate of batch %d answers %d", i, got)
+			}
 		}
-	}
-	p := only(t, ask[*kmsg.ProduceResponse](c, produceRequest(9, -1, "t", from(8, 0, 2, "x", "y"))))
-	wantCode(t, "duplicate that is forgotten", p.ErrorCode, kerr.OutOfOrderSequenceNumber)
-	if end := b.partition("t", 0).Log().EndOffset(); end != 2*(kept+2) {
-		t.Errorf("log ends at %d: a duplicate was written", end)
-	}
+		p := only(t, ask[*kmsg.ProduceResponse](c, produceRequest(9, -1, "t", from(8, 0, 2, "x", "y"))))
+		wantCode(t, "duplicate that is forgotten", p.ErrorCode, kerr.OutOfOrderSequenceNumber)
+		if end := b.partition("t", 0).Log().EndOffset(); end != 2*(kept+2) {
+			t.Errorf("log ends at %d: a duplicate was written", end)
+		}
+	})
 }
 
 // TestProduceManyPartitions: one bad partition leaves the others alone, and the answer keeps the order.
 func TestProduceManyPartitions(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 3)
-	c := b.dial()
-	defer c.close()
-	req := produceRequest(9, -1, "t", values("x"))
-	req.Topics[0].Partitions = []kmsg.ProduceRequestTopicPartition{
-		{Partition: 2, Records: values("x")}, {Partition: 7, Records: values("x")}, {Partition: 0, Records: values("x")}}
-	req.Topics = append(req.Topics, kmsg.ProduceRequestTopic{Topic: "nobody", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: values("x")}}})
-	resp := ask[*kmsg.ProduceResponse](c, req)
-	var got []string
-	for _, topic := range resp.Topics {
-		for _, p := range topic.Partitions {
-			got = append(got, fmt.Sprintf("%s-%d:%d@%d", topic.Topic, p.Partition, p.ErrorCode, p.BaseOffset))
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 3)
+		c := b.dial()
+		defer c.close()
+		req := produceRequest(9, -1, "t", values("x"))
+		req.Topics[0].Partitions = []kmsg.ProduceRequestTopicPartition{
+			{Partition: 2, Records: values("x")}, {Partition: 7, Records: values("x")}, {Partition: 0, Records: values("x")}}
+		req.Topics = append(req.Topics, kmsg.ProduceRequestTopic{Topic: "nobody", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: values("x")}}})
+		resp := ask[*kmsg.ProduceResponse](c, req)
+		var got []string
+		for _, topic := range resp.Topics {
+			for _, p := range topic.Partitions {
+				got = append(got, fmt.Sprintf("%s-%d:%d@%d", topic.Topic, p.Partition, p.ErrorCode, p.BaseOffset))
+			}
 		}
-	}
-	if want := "t-2:0@0 t-7:3@-1 t-0:0@0 nobody-0:3@-1"; strings.Join(got, " ") != want {
-		t.Errorf("got %s, want %s", strings.Join(got, " "), want)
-	}
+		if want := "t-2:0@0 t-7:3@-1 t-0:0@0 nobody-0:3@-1"; strings.Join(got, " ") != want {
+			t.Errorf("got %s, want %s", strings.Join(got, " "), want)
+		}
+	})
 }
 
 // TestProduceDamage: of a request that is summed up while it comes, the batches are refused in which a byte has changed, and no other.
 func TestProduceDamage(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 5)
-	c := b.dial()
-	defer c.close()
-	sound := values(strings.Repeat("a", 90_000), strings.Repeat("b", 30_000))
-	for _, at := range []int{record.HeaderBytes, 5_000, 60_000, len(sound) - 1} {
-		req := produceRequest(9, -1, "t", nil)
-		req.Topics[0].Partitions = nil
-		for n := range int32(5) {
-			p := kmsg.ProduceRequestTopicPartition{Partition: n, Records: bytes.Clone(sound)}
-			if n%2 == 1 {
-				p.Records[at] ^= 1
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 5)
+		c := b.dial()
+		defer c.close()
+		sound := values(strings.Repeat("a", 90_000), strings.Repeat("b", 30_000))
+		for _, at := range []int{record.HeaderBytes, 5_000, 60_000, len(sound) - 1} {
+			req := produceRequest(9, -1, "t", nil)
+			req.Topics[0].Partitions = nil
+			for n := range int32(5) {
+				p := kmsg.ProduceRequestTopicPartition{Partition: n, Records: bytes.Clone(sound)}
+				if n%2 == 1 {
+					p.Records[at] ^= 1
+				}
+				req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
 			}
-			req.Topics[0].Partitions = append(req.Topics[0].Partitions, p)
+			for _, p := range ask[*kmsg.ProduceResponse](c, req).Topics[0].Partitions {
+				want := []*kerr.Error{nil, kerr.CorruptMessage}[p.Partition%2]
+				wantCode(t, fmt.Sprintf("partition %d, byte %d", p.Partition, at), p.ErrorCode, want)
+			}
 		}
-		for _, p := range ask[*kmsg.ProduceResponse](c, req).Topics[0].Partitions {
-			want := []*kerr.Error{nil, kerr.CorruptMessage}[p.Partition%2]
-			wantCode(t, fmt.Sprintf("partition %d, byte %d", p.Partition, at), p.ErrorCode, want)
-		}
-	}
+	})
 }
 
 // TestProduceWhatIsWritten: the bytes on disk are the producer's with offset and epoch.
 func TestProduceWhatIsWritten(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	b.create("t", 1)
-	c := b.dial()
-	defer c.close()
-	sent := values("x", "y")
-	c.produce("t", bytes.Clone(sent))
-	c.produce("t", bytes.Clone(sent))
-	got := readAll(t, b.partition("t", 0).Log())
-	for i, base := range []ids.Offset{0, 2} {
-		want := record.Batch(bytes.Clone(sent))
-		want.SetBaseOffset(base)
-		want.SetLeaderEpoch(0)
-		if !bytes.Equal(got[i*len(sent):(i+1)*len(sent)], want) {
-			t.Errorf("batch %d differs from what was sent", i)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		b.create("t", 1)
+		c := b.dial()
+		defer c.close()
+		sent := values("x", "y")
+		c.produce("t", bytes.Clone(sent))
+		c.produce("t", bytes.Clone(sent))
+		got := readAll(t, b.partition("t", 0).Log())
+		for i, base := range []ids.Offset{0, 2} {
+			want := record.Batch(bytes.Clone(sent))
+			want.SetBaseOffset(base)
+			want.SetLeaderEpoch(0)
+			if !bytes.Equal(got[i*len(sent):(i+1)*len(sent)], want) {
+				t.Errorf("batch %d differs from what was sent", i)
+			}
 		}
-	}
+	})
 }
 
 func readAll(t *testing.T, l *log.Log) []byte {
@@ -531,23 +555,25 @@ func readAll(t *testing.T, l *log.Log) []byte {
 
 // An answer does not repeat what a client calls its topic for each partition: one request could make gigabytes of that.
 func TestRefusedWithoutTheName(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	c := b.dial()
-	defer c.close()
-	const partitions, eachMax = 100, 300
-	name := strings.Repeat("x", 32_000)
-	produce := produceRequest(latest, 1, name, nil)
-	describe := kmsg.NewPtrDescribeProducersRequest()
-	describe.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: name}}
-	for p := range int32(partitions) {
-		produce.Topics[0].Partitions = append(produce.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: p, Records: values("a")})
-		describe.Topics[0].Partitions = append(describe.Topics[0].Partitions, p)
-	}
-	for _, req := range []kmsg.Request{produce, describe} {
-		resp := ask[kmsg.Response](c, req)
-		if n := len(resp.AppendTo(nil)); n > len(name)+partitions*eachMax {
-			t.Errorf("%T has %d bytes", resp, n)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		c := b.dial()
+		defer c.close()
+		const partitions, eachMax = 100, 300
+		name := strings.Repeat("x", 32_000)
+		produce := produceRequest(latest, 1, name, nil)
+		describe := kmsg.NewPtrDescribeProducersRequest()
+		describe.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: name}}
+		for p := range int32(partitions) {
+			produce.Topics[0].Partitions = append(produce.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: p, Records: values("a")})
+			describe.Topics[0].Partitions = append(describe.Topics[0].Partitions, p)
 		}
-	}
+		for _, req := range []kmsg.Request{produce, describe} {
+			resp := ask[kmsg.Response](c, req)
+			if n := len(resp.AppendTo(nil)); n > len(name)+partitions*eachMax {
+				t.Errorf("%T has %d bytes", resp, n)
+			}
+		}
+	})
 }

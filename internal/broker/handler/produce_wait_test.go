@@ -228,62 +228,66 @@ func TestProduceEndsWithThePartition(t *testing.T) {
 // TestProduceFromManyConnections looks for calls that are shared by mistake: every batch has
 // the answer of its own, whatever times out meanwhile.
 func TestProduceFromManyConnections(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	const conns, rounds = 8, 60
-	for i := range conns {
-		b.create(fmt.Sprint("t", i), 1)
-	}
-	var wg sync.WaitGroup
-	for i := range conns {
-		c := b.dial()
-		defer c.close()
-		wg.Go(func() {
-			topic := fmt.Sprint("t", i)
-			for n := range int64(rounds) {
-				req := produceRequest(9, -1, topic, values("x"))
-				if n%3 == 1 {
-					req.TimeoutMillis = 0
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		const conns, rounds = 8, 60
+		for i := range conns {
+			b.create(fmt.Sprint("t", i), 1)
+		}
+		var wg sync.WaitGroup
+		for i := range conns {
+			c := b.dial()
+			defer c.close()
+			wg.Go(func() {
+				topic := fmt.Sprint("t", i)
+				for n := range int64(rounds) {
+					req := produceRequest(9, -1, topic, values("x"))
+					if n%3 == 1 {
+						req.TimeoutMillis = 0
+					}
+					p := only(t, ask[*kmsg.ProduceResponse](c, req))
+					if timedOut := p.ErrorCode == kerr.RequestTimedOut.Code && n%3 == 1; !timedOut && (p.ErrorCode != 0 || p.BaseOffset != n) {
+						t.Errorf("%s: batch %d: %+v", topic, n, p)
+					}
 				}
-				p := only(t, ask[*kmsg.ProduceResponse](c, req))
-				if timedOut := p.ErrorCode == kerr.RequestTimedOut.Code && n%3 == 1; !timedOut && (p.ErrorCode != 0 || p.BaseOffset != n) {
-					t.Errorf("%s: batch %d: %+v", topic, n, p)
-				}
-			}
-		})
-	}
-	wg.Wait()
+			})
+		}
+		wg.Wait()
+	})
 }
 
 // TestProduceOutlivedByItsLeadership: while a request writes its second batch another broker leads the partition of the first, without the batch, and then
 // this one again. That something else is committed at its offset by now acknowledges nothing.
 func TestProduceOutlivedByItsLeadership(t *testing.T) {
-	b := startBroker(t)
-	defer b.stop()
-	id := b.create("lost", 1, "ack.durability", "os")
-	b.create("slow", 1, "ack.durability", "os")
-	c := b.dial()
-	defer c.close()
-	var once sync.Once
-	b.fs.SetHook(func(e vfs.Event) {
-		if !strings.Contains(e.Name, "slow-0") {
-			return
-		}
-		once.Do(func() {
-			b.apply(&metadata.PartitionChangeRecord{TopicID: id, Leader: otherNode})
-			p := b.partition("lost", 0)
-			if _, err := p.RestartAsFollower(1, 1, 0); err != nil {
-				t.Error(err)
+	synctest.Test(t, func(t *testing.T) {
+		b := startBroker(t)
+		defer b.stop()
+		id := b.create("lost", 1, "ack.durability", "os")
+		b.create("slow", 1, "ack.durability", "os")
+		c := b.dial()
+		defer c.close()
+		var once sync.Once
+		b.fs.SetHook(func(e vfs.Event) {
+			if !strings.Contains(e.Name, "slow-0") {
+				return
 			}
-			b.newEpoch(id, 0)
-			if _, err := p.AppendAsLeader(values("another"), partition.AcksAll); err != nil {
-				t.Error(err)
-			}
+			once.Do(func() {
+				b.apply(&metadata.PartitionChangeRecord{TopicID: id, Leader: otherNode})
+				p := b.partition("lost", 0)
+				if _, err := p.RestartAsFollower(1, 1, 0); err != nil {
+					t.Error(err)
+				}
+				b.newEpoch(id, 0)
+				if _, err := p.AppendAsLeader(values("another"), partition.AcksAll); err != nil {
+					t.Error(err)
+				}
+			})
 		})
+		req := produceRequest(9, -1, "lost", values("x"))
+		req.Topics = append(req.Topics, produceRequest(9, -1, "slow", values("x")).Topics...)
+		resp := ask[*kmsg.ProduceResponse](c, req)
+		wantCode(t, "lost", resp.Topics[0].Partitions[0].ErrorCode, kerr.NotLeaderForPartition)
+		wantCode(t, "slow", resp.Topics[1].Partitions[0].ErrorCode, nil)
 	})
-	req := produceRequest(9, -1, "lost", values("x"))
-	req.Topics = append(req.Topics, produceRequest(9, -1, "slow", values("x")).Topics...)
-	resp := ask[*kmsg.ProduceResponse](c, req)
-	wantCode(t, "lost", resp.Topics[0].Partitions[0].ErrorCode, kerr.NotLeaderForPartition)
-	wantCode(t, "slow", resp.Topics[1].Partitions[0].ErrorCode, nil)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/broker/server"
 	"github.com/moldau/moldau/internal/control/quorum"
 	"github.com/moldau/moldau/internal/kafka/acl"
@@ -51,36 +52,38 @@ func TestLargeRequestsAreDecodedInTurn(t *testing.T) {
 
 // Answers about all topics are made a few at a time, and keep nobody else waiting.
 func TestAnswersAboutAllTopicsAreMadeInTurn(t *testing.T) {
-	b := startSecured(t)
-	defer b.stop()
-	b.create("t", 1)
-	b.create("hidden", 1) // so that the answer cannot be shared
-	b.grant(acl.Describe, "t")
-	for range cap(ownLists) {
-		ownLists <- struct{}{}
-	}
-	c, other := b.dial(), b.dial()
-	defer c.close()
-	defer other.close()
-	all, one := kmsg.NewPtrMetadataRequest(), kmsg.NewPtrMetadataRequest()
-	all.Version, one.Version = 9, 9
-	all.Topics, one.Topics = nil, []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("t")}}
-	var free atomic.Bool
-	waited := make(chan bool)
-	go func() {
-		c.send(all)
-		waited <- len(answer[*kmsg.MetadataResponse](c, all).Topics) == 1 && free.Load()
-	}()
-	for range 100 { // in which an answer would come
-		ask[*kmsg.MetadataResponse](other, one)
-	}
-	free.Store(true)
-	for range cap(ownLists) {
-		<-ownLists
-	}
-	if !<-waited {
-		t.Error("answered before there was a place, or without the topic")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := startSecured(t)
+		defer b.stop()
+		b.create("t", 1)
+		b.create("hidden", 1) // so that the answer cannot be shared
+		b.grant(acl.Describe, "t")
+		for range cap(ownLists) {
+			ownLists <- struct{}{}
+		}
+		c, other := b.dial(), b.dial()
+		defer c.close()
+		defer other.close()
+		all, one := kmsg.NewPtrMetadataRequest(), kmsg.NewPtrMetadataRequest()
+		all.Version, one.Version = 9, 9
+		all.Topics, one.Topics = nil, []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("t")}}
+		var free atomic.Bool
+		waited := make(chan bool)
+		go func() {
+			c.send(all)
+			waited <- len(answer[*kmsg.MetadataResponse](c, all).Topics) == 1 && free.Load()
+		}()
+		for range 100 { // in which an answer would come
+			ask[*kmsg.MetadataResponse](other, one)
+		}
+		free.Store(true)
+		for range cap(ownLists) {
+			<-ownLists
+		}
+		if !<-waited {
+			t.Error("answered before there was a place, or without the topic")
+		}
+	})
 }
 
 // The server learns limits and ordering from the rows alone.
