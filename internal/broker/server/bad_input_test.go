@@ -164,7 +164,7 @@ func TestPeerThatNeverReads(t *testing.T) {
 }
 
 // The same over a real socket, whose buffers fill first.
-func TestPeerThatNeverReadsHoldsLittle(t *testing.T) {
+func TestRealPeerThatNeverReadsHoldsLittle(t *testing.T) {
 	served := make(chan struct{}, 10000)
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {
 		served <- struct{}{}

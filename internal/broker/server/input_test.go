@@ -27,7 +27,7 @@ func wantSums(t testing.TB, x *Exchange) bool {
 }
 
 // Frames of any size arrive whole, however they are cut, with answers outstanding or not.
-func TestFramesArriveWhole(t *testing.T) {
+func TestRealFramesArriveWhole(t *testing.T) {
 	for _, kind := range []string{"MEM", "TCP"} {
 		for _, later := range []bool{false, true} {
 			t.Run(kind, func(t *testing.T) {
@@ -451,7 +451,7 @@ func TestReadersThatKeepNobodyWaiting(t *testing.T) {
 }
 
 // A connection that waits for a request holds no memory of the budget, also after large ones.
-func TestIdleConnectionHoldsNothing(t *testing.T) {
+func TestRealIdleConnectionHoldsNothing(t *testing.T) {
 	h := startTCP(t, DefaultConfig(), echo)
 	nc := h.dial()
 	for i, n := range []int{10, 2 << 20, 100000, 1} {

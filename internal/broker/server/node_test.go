@@ -140,7 +140,7 @@ func TestNodesAreKnown(t *testing.T) {
 }
 
 // The same over sockets, whose bytes the server reads itself.
-func TestNodesAreKnownOverTCP(t *testing.T) {
+func TestRealNodesAreKnownOverTCP(t *testing.T) {
 	for _, toNodes := range []bool{false, true} {
 		k := startCluster(t, DefaultConfig(), "BROKER", tellAsker)
 		l, err := net.Listen("tcp", "127.0.0.1:0")

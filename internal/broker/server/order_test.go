@@ -127,7 +127,7 @@ func TestOverlap(t *testing.T) {
 
 // Whoever completes an answer sends it if the client takes it without a wait, and is not kept where it does not: what was sent
 // of an answer by then is not sent again.
-func TestAnswersToAClientThatReadsLate(t *testing.T) {
+func TestRealAnswersToAClientThatReadsLate(t *testing.T) {
 	answered := make(chan struct{})
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {
 		x.Defer()
@@ -213,7 +213,7 @@ func TestAlone(t *testing.T) {
 }
 
 // A client is not alone either where its next request has come before the last answer has left: who waits for this one keeps that one too.
-func TestNotAloneWithAnAnswerUnsent(t *testing.T) {
+func TestRealNotAloneWithAnAnswerUnsent(t *testing.T) {
 	serving, sent := make(chan struct{}), make(chan struct{})
 	alone := make(map[int32]bool)
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {

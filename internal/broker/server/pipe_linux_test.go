@@ -8,7 +8,7 @@ import (
 )
 
 // Where no descriptor is left for a pipe, files are sent all the same.
-func TestSliceWithoutPipe(t *testing.T) {
+func TestRealSliceWithoutPipe(t *testing.T) {
 	f := patternFile(t)
 	const n = patternBytesMax
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {

@@ -68,7 +68,7 @@ func patternFile(t testing.TB) *os.File {
 // Slices stand in an answer where their parts say, wherever they come from, however
 // large they are; those of files go as pages where there is a socket, and each is
 // released once.
-func TestSlicesInAnswers(t *testing.T) {
+func TestRealSlicesInAnswers(t *testing.T) {
 	f := patternFile(t)
 	for _, kind := range []string{"TCP", "MEM"} {
 		t.Run(kind, func(t *testing.T) {
@@ -153,7 +153,7 @@ type noFile struct{ *fileSource }
 func (noFile) File() (vfs.File, int64) { return nil, 0 }
 
 // A slice whose bytes are not there closes the connection: half an answer is worse than none.
-func TestSliceThatComesUpShort(t *testing.T) {
+func TestRealSliceThatComesUpShort(t *testing.T) {
 	f := patternFile(t)
 	for name, source := range map[string]func(*atomic.Int32) Source{
 		"file ends early":    func(n *atomic.Int32) Source { return &fileSource{f, patternBytesMax - 100, 1 << 20, n} },
@@ -196,7 +196,7 @@ func (brokenSource) File() (vfs.File, int64) { return nil, 0 }
 func (brokenSource) ReadAt([]byte, int64) (int, error) { return 0, errors.New("the disk is gone") }
 
 // Slices of answers that never leave are released all the same.
-func TestSlicesOfLostAnswersAreReleased(t *testing.T) {
+func TestRealSlicesOfLostAnswersAreReleased(t *testing.T) {
 	f := patternFile(t)
 	var released, made atomic.Int32
 	var answering sync.WaitGroup
@@ -224,7 +224,7 @@ func TestSlicesOfLostAnswersAreReleased(t *testing.T) {
 }
 
 // A peer that reads little at a time gets each byte of a file once.
-func TestSliceToSlowReader(t *testing.T) {
+func TestRealSliceToSlowReader(t *testing.T) {
 	f := patternFile(t)
 	var released atomic.Int32
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {

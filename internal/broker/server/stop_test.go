@@ -153,7 +153,7 @@ func TestCloseThatHangs(t *testing.T) {
 }
 
 // A peer that asks and ends its side still gets its answers.
-func TestAnswersAfterTheLastRequest(t *testing.T) {
+func TestRealAnswersAfterTheLastRequest(t *testing.T) {
 	h := startTCP(t, DefaultConfig(), func(x *Exchange) {
 		x.Defer()
 		time.AfterFunc(10*time.Millisecond, func() { echo(x) })
@@ -201,7 +201,7 @@ func TestAcceptBacksOff(t *testing.T) {
 	})
 }
 
-func TestConnectionLimits(t *testing.T) {
+func TestRealConnectionLimits(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		limits ConnectionsMax

@@ -105,7 +105,7 @@ func (c choppy) Write(p []byte) (int, error) {
 
 // Pipelined requests of all sizes are answered in order and intact, whether the response is given
 // at once, later or from a file.
-func TestTLSCarriesRequests(t *testing.T) {
+func TestRealTLSCarriesRequests(t *testing.T) {
 	file := patternFile(t)
 	var released atomic.Int32
 	serve := func(x *Exchange) {
@@ -163,7 +163,7 @@ type narrow struct {
 func (n narrow) offer(p []byte) int { return n.transport.offer(p[:min(len(p), n.takes)]) }
 
 // A response that was encrypted for an offer, and only partly taken, arrives exactly once.
-func TestTLSOfferThatIsPartlyTaken(t *testing.T) {
+func TestRealTLSOfferThatIsPartlyTaken(t *testing.T) {
 	waiting := make(chan *Exchange)
 	h := newTLSHarness(t, tls.NoClientCert, func(x *Exchange) {
 		if s := x.Conn.tlsTransport.Load(); x.CorrelationID == 0 {
@@ -191,7 +191,7 @@ func tellPrincipal(x *Exchange) {
 	x.ReplyBody(append(x.Buffer(), x.Conn.Identity().Principal.String()...), nil)
 }
 
-func TestTLSClientCertificates(t *testing.T) {
+func TestRealTLSClientCertificates(t *testing.T) {
 	expired := named("alice")
 	expired.NotAfter = time.Now().Add(-time.Minute)
 	for _, c := range []struct {
@@ -284,7 +284,7 @@ func TestTLSBadInput(t *testing.T) {
 
 // A peer that stalls its handshake keeps neither other peers nor a stop waiting, and a health check
 // that only connects is not logged.
-func TestTLSHandshakesAreIndependent(t *testing.T) {
+func TestRealTLSHandshakesAreIndependent(t *testing.T) {
 	h := newTLSHarness(t, tls.NoClientCert, echo)
 	h.overTCP()
 	stalled := h.dial()
@@ -315,7 +315,7 @@ func (f *flipping) Write(p []byte) (int, error) {
 	return f.Conn.Write(p)
 }
 
-func TestTLSRecordThatWasTamperedWith(t *testing.T) {
+func TestRealTLSRecordThatWasTamperedWith(t *testing.T) {
 	h := newTLSHarness(t, tls.NoClientCert, echo)
 	h.overTCP()
 	raw := &flipping{Conn: h.dial()}
@@ -332,7 +332,7 @@ func TestTLSRecordThatWasTamperedWith(t *testing.T) {
 	wantOneLine(t, h.log.lines(), "bad record MAC")
 }
 
-func TestTLSIdleConnectionHoldsNoPooledBuffer(t *testing.T) {
+func TestRealTLSIdleConnectionHoldsNoPooledBuffer(t *testing.T) {
 	conns := make(chan *Conn, 1)
 	h := newTLSHarness(t, tls.NoClientCert, func(x *Exchange) { conns <- x.Conn; echo(x) })
 	h.overTCP()

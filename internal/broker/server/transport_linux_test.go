@@ -18,7 +18,7 @@ func (w *countedWrites) write(p []byte, more bool) error {
 }
 
 // Answers to a peer that has many requests on their way share writes, and none waits until much else has been read.
-func TestAnswersAreGathered(t *testing.T) {
+func TestRealAnswersAreGathered(t *testing.T) {
 	const (
 		frameBytes = 32 << 10
 		frames     = 50

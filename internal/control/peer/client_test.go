@@ -226,7 +226,7 @@ func TestClientPipelines(t *testing.T) {
 }
 
 // Over a real connection many ask at once.
-func TestClientOverTCP(t *testing.T) {
+func TestRealClientOverTCP(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
