@@ -14,9 +14,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // wired is one of three voters that are connected over loopback. Its disk survives restarts.
@@ -63,7 +65,7 @@ func wire(t *testing.T) map[ids.NodeID]*wired {
 
 func (w *wired) listen(t *testing.T, address string) {
 	t.Helper()
-	ln, err := net.Listen("tcp", address)
+	ln, err := sockets.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +86,7 @@ func (w *wired) start(t *testing.T, nodes map[ids.NodeID]*wired) {
 			return peer.Local{Identity: peer.Identity{Node: w.id, Directory: directory, Epoch: -1}, Secret: w.secret}
 		},
 		Dial: func(ctx context.Context, node ids.NodeID) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", addresses[node])
+			return sockets.Dial(ctx, "tcp", addresses[node])
 		},
 		Logger: logger,
 	})
@@ -193,61 +195,65 @@ func decide(t *testing.T, changes []string, nodes ...*wired) {
 	}
 }
 
-// Three voters over real connections: they decide, one dies and the others go on, and it catches up.
+// Three voters over connections: they decide, one dies and the others go on, and it catches up.
 func TestThreeVotersOverTheNetwork(t *testing.T) {
-	nodes := wire(t)
-	for _, n := range nodes {
-		n.start(t, nodes)
-	}
-	all := []*wired{nodes[1], nodes[2], nodes[3]}
-	changes := func(life int) (c []string) {
-		for i := range 20 {
-			c = append(c, fmt.Sprintf("life %d change %d", life, i))
+	virtual.Test(t, func(t *testing.T) {
+		nodes := wire(t)
+		for _, n := range nodes {
+			n.start(t, nodes)
 		}
-		return c
-	}
-	decide(t, changes(0), all...)
-	for life := 1; life <= 3; life++ {
-		dead := leader(t, all...)
-		dead.end(t)
-		rest := slices.DeleteFunc(slices.Clone(all), func(n *wired) bool { return n == dead })
-		decide(t, changes(life), rest...)
-		dead.start(t, nodes)
-		decide(t, []string{fmt.Sprint("after life ", life)}, all...)
-	}
-	for _, n := range all {
-		n.end(t)
-		n.ln.Close()
-		if want := nodes[1].machine.state(); !slices.Equal(n.machine.state(), want) || len(want) < 83 {
-			t.Errorf("node %d has %d changes, node 1 %d, or others", n.id, len(n.machine.state()), len(want))
+		all := []*wired{nodes[1], nodes[2], nodes[3]}
+		changes := func(life int) (c []string) {
+			for i := range 20 {
+				c = append(c, fmt.Sprintf("life %d change %d", life, i))
+			}
+			return c
 		}
-	}
+		decide(t, changes(0), all...)
+		for life := 1; life <= 3; life++ {
+			dead := leader(t, all...)
+			dead.end(t)
+			rest := slices.DeleteFunc(slices.Clone(all), func(n *wired) bool { return n == dead })
+			decide(t, changes(life), rest...)
+			dead.start(t, nodes)
+			decide(t, []string{fmt.Sprint("after life ", life)}, all...)
+		}
+		for _, n := range all {
+			n.end(t)
+			n.ln.Close()
+			if want := nodes[1].machine.state(); !slices.Equal(n.machine.state(), want) || len(want) < 83 {
+				t.Errorf("node %d has %d changes, node 1 %d, or others", n.id, len(n.machine.state()), len(want))
+			}
+		}
+	})
 }
 
 // A node with another secret is no node of this cluster, whatever it says it is. As it may be the third voter's disk that is
 // missing, the quorum does not begin without it; each node says why.
 func TestWrongSecretStaysOut(t *testing.T) {
-	nodes := wire(t)
-	nodes[3].secret = peer.NewSecret()
-	for _, n := range nodes {
-		n.start(t, nodes)
-	}
-	for _, n := range nodes {
-		for !strings.Contains(n.logged.String(), "secrets differ") {
-			select {
-			case <-n.Done():
-				t.Fatal(n.Err())
-			case <-time.After(10 * time.Millisecond):
+	virtual.Test(t, func(t *testing.T) {
+		nodes := wire(t)
+		nodes[3].secret = peer.NewSecret()
+		for _, n := range nodes {
+			n.start(t, nodes)
+		}
+		for _, n := range nodes {
+			for !strings.Contains(n.logged.String(), "secrets differ") {
+				select {
+				case <-n.Done():
+					t.Fatal(n.Err())
+				case <-time.After(10 * time.Millisecond):
+				}
 			}
 		}
-	}
-	for _, n := range nodes {
-		if st := n.Status(); st.Leader != ids.NoNode || st.HighWatermark > 1 {
-			t.Errorf("node %d: %+v", n.id, st)
+		for _, n := range nodes {
+			if st := n.Status(); st.Leader != ids.NoNode || st.HighWatermark > 1 {
+				t.Errorf("node %d: %+v", n.id, st)
+			}
+			n.end(t)
+			n.ln.Close()
 		}
-		n.end(t)
-		n.ln.Close()
-	}
+	})
 }
 
 // What another node says is dropped where it cannot be read or speaks for a third one, and logged once.
