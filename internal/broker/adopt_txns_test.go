@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // stateDir is the only partition of the __transaction_state that kafkaLeftovers makes.
@@ -93,61 +94,64 @@ func TestAdoptionFollowsTheTransactionLog(t *testing.T) {
 		"timed out before the topic was": {states{expired}, true, "aborted"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			disk := kafkaLeftovers(t, c.history...)
-			if c.stateFirst {
-				if err := errors.Join(disk.Rename("/data/t-0", "/t-0"), adopt(t, disk), disk.Rename("/t-0", "/data/t-0")); err != nil {
+			virtual.Parallel(t, func(t *testing.T) {
+				disk := kafkaLeftovers(t, c.history...)
+				if c.stateFirst {
+					if err := errors.Join(disk.Rename("/data/t-0", "/t-0"), adopt(t, disk), disk.Rename("/t-0", "/data/t-0")); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if err := adopt(t, disk); err != nil {
 					t.Fatal(err)
 				}
-			}
-			if err := adopt(t, disk); err != nil {
-				t.Fatal(err)
-			}
-			to := started(t, disk)
-			defer stopped(t, to)
-			if got := fate(t, to); got != c.want {
-				t.Errorf("the transaction is %s, want %s", got, c.want)
-			}
+				to := started(t, disk)
+				defer stopped(t, to)
+				if got := fate(t, to); got != c.want {
+					t.Errorf("the transaction is %s, want %s", got, c.want)
+				}
+			})
 		})
 	}
 }
 
 func TestAdoptedTransactionalProducerIDsAreNotReused(t *testing.T) {
-	t.Parallel()
-	idle := txnState(kmsg.TransactionStateEmpty, 0, 2)
-	idle.ProducerID, idle.NextProducerID = 5000, 6000
-	disk := kafkaLeftovers(t, idle)
-	if err := adopt(t, disk); err != nil {
-		t.Fatal(err)
-	}
-	to := started(t, disk)
-	defer stopped(t, to)
-	client := clientOf(t, to)
-	defer client.Close()
-	if id, _, err := client.ProducerID(t.Context()); err != nil || id <= 6000 {
-		t.Errorf("a new producer got id %d, %v", id, err)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		idle := txnState(kmsg.TransactionStateEmpty, 0, 2)
+		idle.ProducerID, idle.NextProducerID = 5000, 6000
+		disk := kafkaLeftovers(t, idle)
+		if err := adopt(t, disk); err != nil {
+			t.Fatal(err)
+		}
+		to := started(t, disk)
+		defer stopped(t, to)
+		client := clientOf(t, to)
+		defer client.Close()
+		if id, _, err := client.ProducerID(t.Context()); err != nil || id <= 6000 {
+			t.Errorf("a new producer got id %d, %v", id, err)
+		}
+	})
 }
 
 // Nothing is aborted or registered while the record that commits it may be among those missing.
 func TestAdoptionNeedsTheWholeTransactionLog(t *testing.T) {
-	t.Parallel()
-	invalid := txnState(kmsg.TransactionStatePrepareCommit, 2, 0)
-	invalid.Version = 9
-	if err := adopt(t, kafkaLeftovers(t, invalid)); err == nil || !strings.Contains(err.Error(), "partition 0 cannot be read") {
-		t.Errorf("with an invalid record: %v", err)
-	}
-	disk := kafkaLeftovers(t, txnState(kmsg.TransactionStatePrepareCommit, 2, 0))
-	other := strings.TrimSuffix(stateDir, "0") + "1"
-	if err := errors.Join(disk.Rename(stateDir, other), adopt(t, disk)); err == nil || !strings.Contains(err.Error(), "a partition below 1 is missing") {
-		t.Errorf("without partition 0: %v", err)
-	}
-	if err := errors.Join(disk.Rename(other, stateDir), adopt(t, disk)); err != nil {
-		t.Fatal(err)
-	}
-	to := started(t, disk)
-	defer stopped(t, to)
-	if got := fate(t, to); got != "committed" {
-		t.Errorf("the transaction is %s", got)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		invalid := txnState(kmsg.TransactionStatePrepareCommit, 2, 0)
+		invalid.Version = 9
+		if err := adopt(t, kafkaLeftovers(t, invalid)); err == nil || !strings.Contains(err.Error(), "partition 0 cannot be read") {
+			t.Errorf("with an invalid record: %v", err)
+		}
+		disk := kafkaLeftovers(t, txnState(kmsg.TransactionStatePrepareCommit, 2, 0))
+		other := strings.TrimSuffix(stateDir, "0") + "1"
+		if err := errors.Join(disk.Rename(stateDir, other), adopt(t, disk)); err == nil || !strings.Contains(err.Error(), "a partition below 1 is missing") {
+			t.Errorf("without partition 0: %v", err)
+		}
+		if err := errors.Join(disk.Rename(other, stateDir), adopt(t, disk)); err != nil {
+			t.Fatal(err)
+		}
+		to := started(t, disk)
+		defer stopped(t, to)
+		if got := fate(t, to); got != "committed" {
+			t.Errorf("the transaction is %s", got)
+		}
+	})
 }

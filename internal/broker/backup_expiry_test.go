@@ -31,7 +31,7 @@ func withExpiringBackup(t *testing.T, test func(*testing.T, *tieredCluster)) {
 // restartWith restarts all nodes with more settings, given as NAME, VALUE pairs.
 func (c *tieredCluster) restartWith(settings ...string) {
 	c.stopAll()
-	c.settings = append(c.settings, settings...)
+	c.addSettings(settings...)
 	c.start(0, 1, 2)
 	c.inSync(0, "t", 3)
 }

@@ -13,7 +13,7 @@ import (
 
 func TestPointsFollowThoseThatOlderMetadataLacks(t *testing.T) {
 	withPoints(t, func(t *testing.T, c *pointsCluster) {
-		c.settings = append(c.settings, "backup.retention.ms", "30000", "remote.log.manager.task.interval.ms", "1000")
+		c.addSettings("backup.retention.ms", "30000", "remote.log.manager.task.interval.ms", "1000")
 		c.start(0, 1, 2)
 		c.createOn("t", []int32{1})
 		values := c.putMany("t", nil, 3, 500<<10)

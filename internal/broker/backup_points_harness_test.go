@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/kafka/backupapi"
@@ -21,32 +20,24 @@ import (
 	"github.com/moldau/moldau/internal/kafka/record"
 	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/objstore"
-	"github.com/moldau/moldau/sim/machine"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // pointsCluster is a cluster in virtual time that takes a restore point when it is asked to.
 type pointsCluster struct {
 	*cluster
-	network *machine.Network
 	objects *objstore.Memory
 	store   *objstore.Faulty // over objects
 	keys    [3]*objstore.Key // of each node, from its next start
 }
 
-const pointsHost = "127.0.0.1"
-
 // withPoints runs a test on a pointsCluster that has not been started.
 func withPoints(t *testing.T, test func(*testing.T, *pointsCluster)) {
-	synctest.Test(t, func(t *testing.T) {
-		network := machine.NewNetwork(1)
-		host := network.Start(pointsHost)
-		atEnd(t, host.Kill)
-		c := &pointsCluster{cluster: newCluster(t), network: network, objects: objstore.NewMemory()}
+	virtual.Always(t, func(t *testing.T) {
+		c := &pointsCluster{cluster: newCluster(t), objects: objstore.NewMemory()}
 		c.store = objstore.NewFaulty(c.objects)
-		c.clientOptions = []kgo.Opt{kgo.Dialer(host.Dial)}
 		c.New = func(cfg *config.Broker, env inproc.Env) (*Broker, error) {
-			env.Listen, env.Dial = host.Listen, host.Dial
 			cfg.Backup.Key = c.keys[cfg.NodeID-1]
 			b, err := NewInProcess(cfg, env)
 			if err == nil {
@@ -54,11 +45,11 @@ func withPoints(t *testing.T, test func(*testing.T, *pointsCluster)) {
 			}
 			return b, err
 		}
-		c.settings = []string{
+		c.addSettings(
 			"backup.enable", "true", "remote.storage.url", "file:///bucket", "backup.interval.ms", "360000000",
 			"log.retention.check.interval.ms", "1000", "log.initial.task.delay.ms", "0", "log.cleaner.backoff.ms", "500",
 			"auto.leader.rebalance.enable", "false", "transaction.state.log.num.partitions", "1",
-		}
+		)
 		test(t, c)
 	})
 }

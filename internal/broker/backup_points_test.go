@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/objstore"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -35,7 +36,7 @@ func TestPointsKeepTheCausalOrder(t *testing.T) {
 			c.createOn(topic, []int32{int32(i + 1)})
 		}
 		c.now()
-		c.network.SetDelay(pointsHost, pointsHost, 2*time.Millisecond)
+		virtual.SetDelay(2 * time.Millisecond)
 		var stop atomic.Bool
 		var writer sync.WaitGroup
 		defer writer.Wait()
@@ -69,14 +70,14 @@ func TestPointsOfSlowCutsAreVoid(t *testing.T) {
 		c.start(0, 1, 2)
 		c.createOn("t", []int32{1})
 		before := c.now()
-		c.network.SetDelay(pointsHost, pointsHost, 150*time.Millisecond)
+		virtual.SetDelay(150 * time.Millisecond)
 		_, err := c.tryNow(15 * time.Second)
 		c.mustSay(fmt.Sprint(err), "in time", "to pause their appends")
 		c.put("t", "k", "v", 0)
 		if latest := c.status().Latest.Number; latest != before.Number {
 			t.Fatalf("point %d was taken", latest)
 		}
-		c.network.SetDelay(pointsHost, pointsHost, 0)
+		virtual.SetDelay(0)
 		c.mustHave(c.now(), "t", "v")
 	})
 }
@@ -283,12 +284,12 @@ func TestPointsKeepDeletionsOfCompactedTopics(t *testing.T) {
 // Between the cut and the upload of the tail, a record is replaced and compacted away.
 func TestPointsAreVoidIfCompactionPassesTheCut(t *testing.T) {
 	withPoints(t, func(t *testing.T, c *pointsCluster) {
-		c.settings = append(c.settings, "log.cleaner.backoff.ms", "10")
+		c.addSettings("log.cleaner.backoff.ms", "10")
 		c.start(0, 1, 2)
 		c.createOn("t", []int32{2}, quicklyCompacted...)
 		c.now()
 		c.put("t", "k", "old", 0)
-		c.network.SetDelay(pointsHost, pointsHost, 50*time.Millisecond)
+		virtual.SetDelay(50 * time.Millisecond)
 		var writer sync.WaitGroup
 		defer writer.Wait()
 		writer.Go(func() {
@@ -493,7 +494,7 @@ func TestPointsOnDemandBeginAfterTheCall(t *testing.T) {
 
 func TestPointsAreTakenEachInterval(t *testing.T) {
 	withPoints(t, func(t *testing.T, c *pointsCluster) {
-		c.settings = append(c.settings, "backup.interval.ms", "2000")
+		c.addSettings("backup.interval.ms", "2000")
 		c.start(0, 1, 2)
 		first := c.now()
 		time.Sleep(11 * time.Second)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -50,46 +51,48 @@ func keepCommitting(ctx context.Context, t *testing.T, admin *kadm.Client, group
 			return
 		}
 		c.note(o, 0)
+		time.Sleep(100 * time.Microsecond)
 	}
 }
 
 // An offset that was acknowledged does not go back with a power cut, whatever the disk has of what was not synced; and
 // none comes that was not sent.
 func TestCommitsSurvivePowerCuts(t *testing.T) {
-	t.Parallel()
-	cuts := 25
-	if testing.Short() {
-		cuts = 6
-	}
-	disk := vfs.NewMem()
-	b := started(t, slowDisk(disk))
-	produce(t, b, "t")
-	cl := clientOf(t, b)
-	admin := kadm.NewClient(cl)
-	groups := make(map[string]*commits)
-	ctx, cancel := context.WithCancel(t.Context())
-	var all sync.WaitGroup
-	for i := range 4 {
-		name, c := fmt.Sprint("group-", i), new(commits)
-		groups[name] = c
-		all.Go(func() { keepCommitting(ctx, t, admin, name, c) })
-	}
-	rng := rand.New(rand.NewPCG(1, 2))
-	for cut := range cuts {
-		least := moveOn(t, groups, 1+rng.Int64N(20))
-		if least == nil {
-			break
+	virtual.Parallel(t, func(t *testing.T) {
+		cuts := 25
+		if testing.Short() {
+			cuts = 6
 		}
-		clone := disk.CrashClone(vfs.SomeUnsynced, uint64(cut))
-		judgeCommits(t, clone, groups, least)
-		if t.Failed() {
-			break
+		disk := vfs.NewMem()
+		b := started(t, slowDisk(disk))
+		produce(t, b, "t")
+		cl := clientOf(t, b)
+		admin := kadm.NewClient(cl)
+		groups := make(map[string]*commits)
+		ctx, cancel := context.WithCancel(t.Context())
+		var all sync.WaitGroup
+		for i := range 4 {
+			name, c := fmt.Sprint("group-", i), new(commits)
+			groups[name] = c
+			all.Go(func() { keepCommitting(ctx, t, admin, name, c) })
 		}
-	}
-	cancel()
-	all.Wait()
-	cl.Close()
-	stopped(t, b)
+		rng := rand.New(rand.NewPCG(1, 2))
+		for cut := range cuts {
+			least := moveOn(t, groups, 1+rng.Int64N(20))
+			if least == nil {
+				break
+			}
+			clone := disk.CrashClone(vfs.SomeUnsynced, uint64(cut))
+			judgeCommits(t, clone, groups, least)
+			if t.Failed() {
+				break
+			}
+		}
+		cancel()
+		all.Wait()
+		cl.Close()
+		stopped(t, b)
+	})
 }
 
 // slowDisk is a disk whose syncs take as long as those of a real one: in memory an answer that does not wait for its sync

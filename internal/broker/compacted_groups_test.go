@@ -18,6 +18,8 @@ import (
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/testclient"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -41,10 +43,7 @@ func (h *hoard) at(b *Broker) {
 	if h.cl != nil {
 		h.cl.Close()
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	cl := testclient.New(h.t, kgo.SeedBrokers(b.Addr()))
 	h.b, h.cl, h.admin = b, cl, kadm.NewClient(cl)
 }
 
@@ -152,11 +151,8 @@ func (h *hoard) compacted() {
 // records are older than all commits that follow.
 func (h *hoard) members() {
 	h.t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(h.b.Addr()), kgo.ConsumerGroup("classic"), kgo.InstanceID("one"), kgo.ConsumeTopics(hoardTopic),
+	cl := testclient.New(h.t, kgo.SeedBrokers(h.b.Addr()), kgo.ConsumerGroup("classic"), kgo.InstanceID("one"), kgo.ConsumeTopics(hoardTopic),
 		kgo.SessionTimeout(20*time.Minute), kgo.Balancers(kgo.RangeBalancer()))
-	if err != nil {
-		h.t.Fatal(err)
-	}
 	ctx, cancel := context.WithCancel(h.t.Context())
 	polled := make(chan struct{})
 	go func() { defer close(polled); cl.PollFetches(ctx) }()
@@ -179,48 +175,49 @@ func (h *hoard) members() {
 // What groups have committed, and who is in them, is the same after their topic was compacted and read anew, tombstones and
 // all: after a stop, and after a power cut.
 func TestCompactedGroupsAreWhatTheyWere(t *testing.T) {
-	t.Parallel()
-	settings := [][2]string{
-		{"offsets.topic.num.partitions", "1"}, {"offsets.topic.segment.bytes", "1048576"}, {"group.initial.rebalance.delay.ms", "0"},
-		{"log.cleaner.backoff.ms", "20"}, {"log.cleaner.min.cleanable.ratio", "0.01"}, {"log.cleaner.delete.retention.ms", "1"},
-		{"group.consumer.max.session.timeout.ms", "600000"}, {"group.consumer.session.timeout.ms", "600000"},
-	}
-	disk := vfs.NewMem()
-	b := started(t, disk, settings...)
-	h := &hoard{t: t, groups: make(map[string]map[int32]string)}
-	h.at(b)
-	if _, err := h.admin.CreateTopic(t.Context(), hoardPartitions, 1, nil, hoardTopic); err != nil {
-		t.Fatal(err)
-	}
-	h.commit("left behind", 0)
-	h.members()
-	round := 0
-	for _, when := range []string{"after a stop", "after a power cut"} {
-		for range 10 {
-			round++
-			for g := range 8 {
-				h.commit(fmt.Sprint("group-", g), round)
+	virtual.Parallel(t, func(t *testing.T) {
+		settings := [][2]string{
+			{"offsets.topic.num.partitions", "1"}, {"offsets.topic.segment.bytes", "1048576"}, {"group.initial.rebalance.delay.ms", "0"},
+			{"log.cleaner.backoff.ms", "20"}, {"log.cleaner.min.cleanable.ratio", "0.01"}, {"log.cleaner.delete.retention.ms", "1"},
+			{"group.consumer.max.session.timeout.ms", "600000"}, {"group.consumer.session.timeout.ms", "600000"},
+		}
+		disk := vfs.NewMem()
+		b := started(t, disk, settings...)
+		h := &hoard{t: t, groups: make(map[string]map[int32]string)}
+		h.at(b)
+		if _, err := h.admin.CreateTopic(t.Context(), hoardPartitions, 1, nil, hoardTopic); err != nil {
+			t.Fatal(err)
+		}
+		h.commit("left behind", 0)
+		h.members()
+		round := 0
+		for _, when := range []string{"after a stop", "after a power cut"} {
+			for range 10 {
+				round++
+				for g := range 8 {
+					h.commit(fmt.Sprint("group-", g), round)
+				}
+			}
+			h.forget(fmt.Sprint("gone ", when), fmt.Sprint("group-", round%8))
+			h.compacted()
+			h.judge("compacted")
+			before := h.described()
+			if when == "after a stop" {
+				stopped(t, h.b)
+				h.at(started(t, disk, settings...))
+			} else {
+				cut := disk.CrashClone(vfs.SomeUnsynced, 1)
+				stopped(t, h.b)
+				h.at(started(t, cut, settings...))
+			}
+			h.judge(when)
+			if after := h.described(); after != before {
+				t.Errorf("groups %s:\n%s\nbefore:\n%s", when, after, before)
 			}
 		}
-		h.forget(fmt.Sprint("gone ", when), fmt.Sprint("group-", round%8))
-		h.compacted()
-		h.judge("compacted")
-		before := h.described()
-		if when == "after a stop" {
-			stopped(t, h.b)
-			h.at(started(t, disk, settings...))
-		} else {
-			cut := disk.CrashClone(vfs.SomeUnsynced, 1)
-			stopped(t, h.b)
-			h.at(started(t, cut, settings...))
-		}
-		h.judge(when)
-		if after := h.described(); after != before {
-			t.Errorf("groups %s:\n%s\nbefore:\n%s", when, after, before)
-		}
-	}
-	h.cl.Close()
-	stopped(t, h.b)
+		h.cl.Close()
+		stopped(t, h.b)
+	})
 }
 
 // forget makes a group and deletes it, and deletes some offsets of another one.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -37,20 +38,21 @@ func consoleGet(t *testing.T, url, host, login string) string {
 }
 
 func TestConsoleIsOffByDefault(t *testing.T) {
-	t.Parallel()
-	h := newHarness(t, anyHTTPPort...)
-	n := h.add(1, inproc.Combined)
-	h.startNodes(n)
-	b, _ := n.Broker()
-	for _, path := range []string{"/", "/api/v1/session"} {
-		if got := consoleGet(t, b.HTTPURL()+path, "", ""); !strings.HasPrefix(got, "404 ") || !strings.Contains(got, "console.enable=true") {
-			t.Errorf("%s: %s", path, got)
+	virtual.Parallel(t, func(t *testing.T) {
+		h := newHarness(t, anyHTTPPort...)
+		n := h.AddNode(1, inproc.Combined)
+		h.StartNodes(n)
+		b, _ := n.Broker()
+		for _, path := range []string{"/", "/api/v1/session"} {
+			if got := consoleGet(t, b.HTTPURL()+path, "", ""); !strings.HasPrefix(got, "404 ") || !strings.Contains(got, "console.enable=true") {
+				t.Errorf("%s: %s", path, got)
+			}
 		}
-	}
+	})
 }
 
 // The node has no trust store, and an advertised address that only its certificate knows.
-func TestConsoleWithTLSAndSASL(t *testing.T) {
+func TestRealConsoleWithTLSAndSASL(t *testing.T) {
 	t.Parallel()
 	authority, err := certs.NewAuthority("test")
 	if err != nil {
@@ -61,12 +63,12 @@ func TestConsoleWithTLSAndSASL(t *testing.T) {
 		t.Fatal(err)
 	}
 	h := newHarness(t, withConsole...)
-	n := h.add(1, inproc.Combined)
+	n := h.AddNode(1, inproc.Combined)
 	n.Settings = inproc.Settings("listeners", "SASL_SSL://"+n.Addr, "advertised.listeners", "SASL_SSL://kafka.invalid:9092",
 		"ssl.keystore.key", string(pair.Key), "ssl.keystore.certificate.chain", string(pair.Certificate),
 		"sasl.enabled.mechanisms", "PLAIN", "listener.name.sasl_ssl.plain.sasl.jaas.config",
 		`org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="secret";`)
-	h.startNodes(n)
+	h.StartNodes(n)
 	b, _ := n.Broker()
 	for _, test := range []struct{ path, host, login, want string }{
 		{"/", "kafka.invalid:8080", "", "200 <"},
@@ -86,21 +88,22 @@ func TestConsoleWithTLSAndSASL(t *testing.T) {
 }
 
 func TestConsoleUsesOtherBrokersWhileItsOwnIsFenced(t *testing.T) {
-	t.Parallel()
-	s := newSplit(t, 1, withConsole...)
-	s.start(1, 11, 12)
-	own := s.nodes[11].Broker
-	wait.Until(t, "both brokers are seeds", func() bool {
-		return strings.Contains(consoleGet(t, own.HTTPURL()+"/api/v1/session", "", ""), `"brokers":"`+s.node(11).Addr+","+s.node(12).Addr+`"`)
+	virtual.Parallel(t, func(t *testing.T) {
+		s := newSplit(t, 1, withConsole...)
+		s.start(1, 11, 12)
+		own := s.nodes[11].Broker
+		wait.Until(t, "both brokers are seeds", func() bool {
+			return strings.Contains(consoleGet(t, own.HTTPURL()+"/api/v1/session", "", ""), `"brokers":"`+s.node(11).Addr+","+s.node(12).Addr+`"`)
+		})
+		own.brokerRole.lifecycle.stop()
+		wait.Until(t, "the console has dropped its own broker", func() bool {
+			return strings.Contains(consoleGet(t, own.HTTPURL()+"/api/v1/session", "", ""), `"brokers":"`+s.node(12).Addr+`"`)
+		})
+		if got := consoleGet(t, own.HTTPURL()+"/api/v1/cluster/health", "", ""); !strings.HasPrefix(got, "200 ") {
+			t.Errorf("health: %s", got)
+		}
+		if got := consoleGet(t, s.nodes[1].Broker.HTTPURL()+"/api/v1/session", "", ""); !strings.HasPrefix(got, "404 ") {
+			t.Errorf("a controller-only node: %s", got)
+		}
 	})
-	own.brokerRole.lifecycle.stop()
-	wait.Until(t, "the console has dropped its own broker", func() bool {
-		return strings.Contains(consoleGet(t, own.HTTPURL()+"/api/v1/session", "", ""), `"brokers":"`+s.node(12).Addr+`"`)
-	})
-	if got := consoleGet(t, own.HTTPURL()+"/api/v1/cluster/health", "", ""); !strings.HasPrefix(got, "200 ") {
-		t.Errorf("health: %s", got)
-	}
-	if got := consoleGet(t, s.nodes[1].Broker.HTTPURL()+"/api/v1/session", "", ""); !strings.HasPrefix(got, "404 ") {
-		t.Errorf("a controller-only node: %s", got)
-	}
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/balance"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -34,10 +34,8 @@ type smallDisks struct {
 
 // onSmallDisks runs a test in virtual time. One broker has /data, /second and /third.
 func onSmallDisks(t *testing.T, brokers int, test func(*testing.T, *smallDisks)) {
-	synctest.Test(t, func(t *testing.T) {
-		host := startHost(t)
+	virtual.Always(t, func(t *testing.T) {
 		s := &smallDisks{harness: newHarness(t, "log.retention.check.interval.ms", "1000")}
-		s.runOn(host)
 		s.Disposable = true // no reserve, so that the disks can be tiny
 		for i := range s.disks {
 			mem := vfs.NewMem()
@@ -45,13 +43,13 @@ func onSmallDisks(t *testing.T, brokers int, test func(*testing.T, *smallDisks))
 			s.disks[i] = vfs.NewFault(mem)
 		}
 		for i := range brokers {
-			s.add(i+1, inproc.Combined).FS = s.disks[i]
+			s.AddNode(i+1, inproc.Combined).FS = s.disks[i]
 		}
 		if brokers == 1 {
 			s.Nodes[0].FS = mounts{"/data": s.disks[0], "/second": s.disks[1], "/third": s.disks[2]}
 			s.Nodes[0].Dir = "/data,/second,/third"
 		}
-		s.startNodes(s.Nodes...)
+		s.StartNodes(s.Nodes...)
 		s.client = s.clientAt(s.Nodes[0].Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()),
 			kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(100*time.Millisecond))
 		if _, err := kadm.NewClient(s.client).CreateTopic(t.Context(), 18, 1, nil, "t"); err != nil {
@@ -229,13 +227,13 @@ func TestDrainSurvivesACrashAndFreesTheDirectory(t *testing.T) {
 			t.Fatalf("the drain is not throttled: %+v", d)
 		}
 		s.Nodes[0].Crash()
-		s.startNodes(s.Nodes...)
+		s.StartNodes(s.Nodes...)
 		for !s.dirs()[1].Emptied() {
 			s.write(1)
 		}
-		s.stopNodes(s.Nodes...)
+		s.StopNodes(s.Nodes...)
 		s.Nodes[0].Dir = "/data,/third"
-		s.startNodes(s.Nodes...)
+		s.StartNodes(s.Nodes...)
 		s.set(dirThrottle, "1", 1) // the leftover drained.log.dirs does not block other changes
 		s.readAll()
 	})
@@ -244,9 +242,9 @@ func TestDrainSurvivesACrashAndFreesTheDirectory(t *testing.T) {
 func TestDrainLeavesTheStandInsOfAnUnmountedDisk(t *testing.T) {
 	onSmallDisks(t, 1, func(t *testing.T, s *smallDisks) {
 		restartWith := func(second vfs.FS) {
-			s.stopNodes(s.Nodes...)
+			s.StopNodes(s.Nodes...)
 			s.Nodes[0].FS = mounts{"/data": s.disks[0], "/second": second, "/third": s.disks[2]}
-			s.startNodes(s.Nodes...)
+			s.StartNodes(s.Nodes...)
 		}
 		s.write(1)
 		restartWith(vfs.NewMem())
@@ -290,7 +288,7 @@ func TestDrainOutlastsTargetsThatFillAndFail(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.awaitDrained()
 		s.Nodes[0].Crash()
-		s.startNodes(s.Nodes...)
+		s.StartNodes(s.Nodes...)
 		s.readAll()
 	})
 }
@@ -335,7 +333,7 @@ func TestControllerSaysWhyItCannotRelieveADisk(t *testing.T) {
 		if err != nil || len(moves) != 1 || moves[0].Reason != string(balance.OverLimit) {
 			t.Fatalf("one move is enough, and there are %v: %v", moves, err)
 		}
-		s.stopNodes(s.Nodes[2])
+		s.StopNodes(s.Nodes[2])
 		s.occupy(0, 0)
 		time.Sleep(30 * time.Second)
 		s.set("balancer.throttle.bytes.per.second", "-1")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // names is a resolver: the addresses of names, and the names of addresses.
@@ -28,27 +29,29 @@ func (n names) LookupAddr(_ context.Context, addr string) ([]string, error) { re
 
 // Without a host in listeners a broker registers the name that others know its machine by, as Apache Kafka does.
 func TestRegistersFullHostname(t *testing.T) {
-	short, err := os.Hostname()
-	if err != nil {
-		t.Skip(err)
-	}
-	const pod, full = "10.0.0.5", "kafka-0.kafka.ns.svc.cluster.local"
-	for what, c := range map[string]struct {
-		names names
-		want  string
-	}{
-		"a pod":                     {names{map[string]string{short: pod, full: pod}, map[string][]string{pod: {full, short}}}, full},
-		"of a name server":          {names{map[string]string{short: pod, full: pod}, map[string][]string{pod: {full + "."}}}, full},
-		"an address without a name": {names{map[string]string{short: pod}, nil}, pod},
-		"a name of another address": {names{map[string]string{short: pod, full: "10.0.0.6"}, map[string][]string{pod: {full}}}, pod},
-		"localhost":                 {names{map[string]string{short: "127.0.0.1", "localhost": "127.0.0.1"}, map[string][]string{"127.0.0.1": {"localhost", short}}}, short},
-		"an own name for itself":    {names{map[string]string{short: "127.0.1.1", full: "127.0.1.1"}, map[string][]string{"127.0.1.1": {full, short}}}, short},
-		"a name without an address": {names{}, short},
-	} {
-		b := newTestBroker(t, vfs.NewMem(), [2]string{"listeners", "PLAINTEXT://:9092"})
-		b.deps.Resolver = c.names
-		if got := b.brokerRole.endpoints(); len(got) != 1 || got[0].Host != c.want {
-			t.Errorf("%s: %v, want %s", what, got, c.want)
+	virtual.Parallel(t, func(t *testing.T) {
+		short, err := os.Hostname()
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		const pod, full = "10.0.0.5", "kafka-0.kafka.ns.svc.cluster.local"
+		for what, c := range map[string]struct {
+			names names
+			want  string
+		}{
+			"a pod":                     {names{map[string]string{short: pod, full: pod}, map[string][]string{pod: {full, short}}}, full},
+			"of a name server":          {names{map[string]string{short: pod, full: pod}, map[string][]string{pod: {full + "."}}}, full},
+			"an address without a name": {names{map[string]string{short: pod}, nil}, pod},
+			"a name of another address": {names{map[string]string{short: pod, full: "10.0.0.6"}, map[string][]string{pod: {full}}}, pod},
+			"localhost":                 {names{map[string]string{short: "127.0.0.1", "localhost": "127.0.0.1"}, map[string][]string{"127.0.0.1": {"localhost", short}}}, short},
+			"an own name for itself":    {names{map[string]string{short: "127.0.1.1", full: "127.0.1.1"}, map[string][]string{"127.0.1.1": {full, short}}}, short},
+			"a name without an address": {names{}, short},
+		} {
+			b := newTestBroker(t, vfs.NewMem(), [2]string{"listeners", "PLAINTEXT://:9092"})
+			b.deps.Resolver = c.names
+			if got := b.brokerRole.endpoints(); len(got) != 1 || got[0].Host != c.want {
+				t.Errorf("%s: %v, want %s", what, got, c.want)
+			}
+		}
+	})
 }

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -12,7 +11,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
-	"github.com/moldau/moldau/test/harness/wait"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 const (
@@ -32,10 +31,10 @@ type linkedNodes struct {
 
 func startLinkedNodes(t *testing.T) *linkedNodes {
 	from := newHarness(t, monitored...)
-	l := &linkedNodes{harness: newHarness(t, monitored...), source: from.add(1, inproc.Combined)}
-	l.target = l.add(1, inproc.Combined)
-	from.startNodes(l.source)
-	l.startNodes(l.target)
+	l := &linkedNodes{harness: newHarness(t, monitored...), source: from.AddNode(1, inproc.Combined)}
+	l.target = l.AddNode(1, inproc.Combined)
+	from.StartNodes(l.source)
+	l.StartNodes(l.target)
 	for n, topics := range map[*testNode][]string{l.source: {"t", "moved", "taken"}, l.target: {"taken"}} {
 		created, err := kadm.NewClient(l.clientAt(n.Addr)).CreateTopics(t.Context(), 1, 1, nil, topics...)
 		if err != nil || created.Error() != nil {
@@ -74,16 +73,6 @@ func (l *linkedNodes) awaitCurrent() {
 	awaitSum(l.t, series{linkLagRecords: 0, linkLagSeconds: 0, linkFailing: 0, linkHalted: 0, linkReachable: 1}, l.broker())
 }
 
-// awaitAbove waits until a series is finite and above a value, and returns it.
-func (l *linkedNodes) awaitAbove(name string, low float64) (got float64) {
-	l.t.Helper()
-	wait.Until(l.t, fmt.Sprintf("%s is above %v", name, low), func() bool {
-		got = scrape(l.t, l.broker())[name]
-		return got > low && !math.IsInf(got, 0)
-	})
-	return got
-}
-
 // startWithStrayRecord returns a node with every metric of a link.
 func startWithStrayRecord(t *testing.T) *Broker {
 	l := startLinkedNodes(t)
@@ -100,54 +89,56 @@ func startWithStrayRecord(t *testing.T) *Broker {
 		`moldau_link_sync_held{kind="groups",link="l"}`:     0,
 		`moldau_link_sync_held{kind="acls",link="l"}`:       absent,
 	}, l.broker())
-	l.awaitAbove(`moldau_link_sync_age_seconds{kind="groups",link="l"}`, 0)
-	l.awaitAbove(`moldau_link_copied_bytes_total{link="l"}`, 0)
+	awaitAbove(t, l.broker(), `moldau_link_sync_age_seconds{kind="groups",link="l"}`, 0)
+	awaitAbove(t, l.broker(), `moldau_link_copied_bytes_total{link="l"}`, 0)
 	return l.broker()
 }
 
 func TestLinkLagWithoutASource(t *testing.T) {
-	t.Parallel()
-	l := startLinkedNodes(t)
-	l.stopNodes(l.source)
-	awaitSum(t, series{linkLagRecords: math.Inf(1), linkFailing: 1, linkReachable: 0}, l.broker())
-	l.awaitAbove(linkLagSeconds, l.awaitAbove(linkLagSeconds, 0))
+	virtual.Parallel(t, func(t *testing.T) {
+		l := startLinkedNodes(t)
+		l.StopNodes(l.source)
+		awaitSum(t, series{linkLagRecords: math.Inf(1), linkFailing: 1, linkReachable: 0}, l.broker())
+		awaitAbove(t, l.broker(), linkLagSeconds, awaitAbove(t, l.broker(), linkLagSeconds, 0))
 
-	l.stopNodes(l.target)
-	l.startNodes(l.target)
-	got := scrape(t, l.broker())
-	got.expect(t, series{linkLagRecords: math.Inf(1), linkLagSeconds: math.Inf(1)})
-	if got[linkReachable] != 0 {
-		t.Error("a source that has not been read counts as reachable")
-	}
-	l.startNodes(l.source)
-	l.awaitCurrent()
-	l.do(linkapi.Command{Op: linkapi.OpFailover})
-	l.do(linkapi.Command{Op: linkapi.OpRemove})
-	awaitSum(t, series{linkReachable: absent, linkLagSeconds: absent}, l.broker())
+		l.StopNodes(l.target)
+		l.StartNodes(l.target)
+		got := scrape(t, l.broker())
+		got.expect(t, series{linkLagRecords: math.Inf(1), linkLagSeconds: math.Inf(1)})
+		if got[linkReachable] != 0 {
+			t.Error("a source that has not been read counts as reachable")
+		}
+		l.StartNodes(l.source)
+		l.awaitCurrent()
+		l.do(linkapi.Command{Op: linkapi.OpFailover})
+		l.do(linkapi.Command{Op: linkapi.OpRemove})
+		awaitSum(t, series{linkReachable: absent, linkLagSeconds: absent}, l.broker())
+	})
 }
 
 func TestPausedLinkHasNoHangingTransaction(t *testing.T) {
-	t.Parallel()
-	l := startLinkedNodes(t)
-	open := l.clientAt(l.source.Addr, kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))
-	if err := open.BeginTransaction(); err != nil {
-		t.Fatal(err)
-	}
-	if err := open.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
-	l.awaitAbove(linkStall, 0) // the source's stable offset stalls too
+	virtual.Parallel(t, func(t *testing.T) {
+		l := startLinkedNodes(t)
+		open := l.clientAt(l.source.Addr, kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))
+		if err := open.BeginTransaction(); err != nil {
+			t.Fatal(err)
+		}
+		if err := open.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		awaitAbove(t, l.broker(), linkStall, 0) // the source's stable offset stalls too
 
-	l.do(linkapi.Command{Op: linkapi.OpPause})
-	awaitSum(t, series{
-		linkStall:                      0,
-		linkLagRecords:                 math.Inf(1),
-		linkHalted:                     1,
-		linkFailing:                    0,
-		linkReachable:                  absent,
-		`moldau_link_paused{link="l"}`: 1,
-		`moldau_link_topics{link="l",state="paused"}`: 2,
-	}, l.broker())
-	scrape(t, l.broker()).expect(t, series{linkStall: 0}) // the first scrape of a stall has 0 too
-	l.awaitAbove(linkLagSeconds, 0)
+		l.do(linkapi.Command{Op: linkapi.OpPause})
+		awaitSum(t, series{
+			linkStall:                      0,
+			linkLagRecords:                 math.Inf(1),
+			linkHalted:                     1,
+			linkFailing:                    0,
+			linkReachable:                  absent,
+			`moldau_link_paused{link="l"}`: 1,
+			`moldau_link_topics{link="l",state="paused"}`: 2,
+		}, l.broker())
+		scrape(t, l.broker()).expect(t, series{linkStall: 0}) // the first scrape of a stall has 0 too
+		awaitAbove(t, l.broker(), linkLagSeconds, 0)
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // startStuckQueue returns a node whose queue q has accepted one record, and has rejected one for a
@@ -51,12 +52,13 @@ func startStuckQueue(t *testing.T) *Broker {
 
 // A rejected record shows as stuck until its dead-letter topic exists.
 func TestQueueMetrics(t *testing.T) {
-	t.Parallel()
-	b := startStuckQueue(t)
-	cl := clientOf(t, b)
-	defer cl.Close()
-	if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, nil, "dead"); err != nil {
-		t.Fatal(err)
-	}
-	awaitSum(t, series{"moldau_queue_dead_lettered_records_total": 1, `moldau_queue_records{state="awaiting_dead_letter"}`: 0}, b)
+	virtual.Parallel(t, func(t *testing.T) {
+		b := startStuckQueue(t)
+		cl := clientOf(t, b)
+		defer cl.Close()
+		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, nil, "dead"); err != nil {
+			t.Fatal(err)
+		}
+		awaitSum(t, series{"moldau_queue_dead_lettered_records_total": 1, `moldau_queue_records{state="awaiting_dead_letter"}`: 0}, b)
+	})
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/aside"
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -32,13 +33,6 @@ func newRestorable(t *testing.T, settings ...string) restorable {
 	}
 	r.start(1, 11, 12)
 	return r
-}
-
-func (r restorable) must(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
 }
 
 func (r restorable) stopAll() {
@@ -161,225 +155,233 @@ func (r restorable) electUncleanly(topic string) {
 
 // Whatever was moved, created or added after the backup of a controller survives its restore, and can be brought back.
 func TestRestoredControllerDeletesNothing(t *testing.T) {
-	t.Parallel()
-	r := newRestorable(t)
-	for _, topic := range []string{"moved", "again", "grown"} {
-		r.create(11, topic, 1, 1)
-		r.move(topic, 11)
-		r.put(topic, 0, "old")
-	}
-	backup := r.backUp()
-	r.move("moved", 12)
-	r.put("moved", 0, "new")
-	r.deleteTopic("again")
-	r.create(11, "again", 1, 1)
-	r.move("again", 11)
-	r.put("again", 0, "new")
-	_, err := kadm.NewClient(r.client(11)).CreatePartitions(t.Context(), 1, "grown")
-	r.must(err)
-	r.put("grown", 1, "new")
-	r.create(11, "later", 2, 1)
-	r.put("later", 1, "new")
-	lost := r.nodes[11].metadata.Image()
-	r.rollBack(backup)
+	virtual.Parallel(t, func(t *testing.T) {
+		r := newRestorable(t)
+		for _, topic := range []string{"moved", "again", "grown"} {
+			r.create(11, topic, 1, 1)
+			r.move(topic, 11)
+			r.put(topic, 0, "old")
+		}
+		backup := r.backUp()
+		r.move("moved", 12)
+		r.put("moved", 0, "new")
+		r.deleteTopic("again")
+		r.create(11, "again", 1, 1)
+		r.move("again", 11)
+		r.put("again", 0, "new")
+		_, err := kadm.NewClient(r.client(11)).CreatePartitions(t.Context(), 1, "grown")
+		r.must(err)
+		r.put("grown", 1, "new")
+		r.create(11, "later", 2, 1)
+		r.put("later", 1, "new")
+		lost := r.nodes[11].metadata.Image()
+		r.rollBack(backup)
 
-	r.await("moved", "offline", leaderless)
-	r.await("again", "offline", leaderless)
-	if !r.reportsAside() {
-		t.Error("health does not report the set-aside replicas")
-	}
-	now := r.nodes[11].metadata.Image()
-	was, _ := lost.Partition(ids.TopicPartition{Topic: "grown"})
-	is, _ := now.Partition(ids.TopicPartition{Topic: "grown"})
-	if is.LeaderEpoch <= was.LeaderEpoch || now.NextProducerID() < lost.NextProducerID() {
-		t.Errorf("leader epoch %d and producer id %d follow the lost %d and %d", is.LeaderEpoch, now.NextProducerID(), was.LeaderEpoch, lost.NextProducerID())
-	}
-	if err := r.alter(aside.Restore, "again"); !errors.Is(err, kerr.TopicAlreadyExists) {
-		t.Errorf("restoring over another topic of the name: %v", err)
-	}
-	r.deleteTopic("again")
-	r.stop(12) // what is set aside outlasts a restart
-	r.start(12)
-	for _, topic := range []string{"moved", "again", "grown", "later"} {
-		r.must(r.alter(aside.Restore, topic))
-	}
-	r.expect("moved", 0, "old", "new")
-	r.expect("again", 0, "new")
-	r.expect("grown", 1, "new")
-	r.expect("later", 1, "new")
-	r.await("later", "offline", leaderless)
-	r.electUncleanly("later")
-	r.put("later", 0, "first")
-	r.put("moved", 0, "newer")
-	r.await("moved", "in sync", func(p *metadata.Partition) bool { return len(p.ISR) == 2 })
-	if r.reportsAside() {
-		t.Errorf("still set aside: %+v", r.aside(""))
-	}
+		r.await("moved", "offline", leaderless)
+		r.await("again", "offline", leaderless)
+		if !r.reportsAside() {
+			t.Error("health does not report the set-aside replicas")
+		}
+		now := r.nodes[11].metadata.Image()
+		was, _ := lost.Partition(ids.TopicPartition{Topic: "grown"})
+		is, _ := now.Partition(ids.TopicPartition{Topic: "grown"})
+		if is.LeaderEpoch <= was.LeaderEpoch || now.NextProducerID() < lost.NextProducerID() {
+			t.Errorf("leader epoch %d and producer id %d follow the lost %d and %d", is.LeaderEpoch, now.NextProducerID(), was.LeaderEpoch, lost.NextProducerID())
+		}
+		if err := r.alter(aside.Restore, "again"); !errors.Is(err, kerr.TopicAlreadyExists) {
+			t.Errorf("restoring over another topic of the name: %v", err)
+		}
+		r.deleteTopic("again")
+		r.stop(12) // what is set aside outlasts a restart
+		r.start(12)
+		for _, topic := range []string{"moved", "again", "grown", "later"} {
+			r.must(r.alter(aside.Restore, topic))
+		}
+		r.expect("moved", 0, "old", "new")
+		r.expect("again", 0, "new")
+		r.expect("grown", 1, "new")
+		r.expect("later", 1, "new")
+		r.await("later", "offline", leaderless)
+		r.electUncleanly("later")
+		r.put("later", 0, "first")
+		r.put("moved", 0, "newer")
+		r.await("moved", "in sync", func(p *metadata.Partition) bool { return len(p.ISR) == 2 })
+		if r.reportsAside() {
+			t.Errorf("still set aside: %+v", r.aside(""))
+		}
+	})
 }
 
 // The restored metadata has a broker lead that has missed later records, and it writes others under a reused epoch.
 func TestNewerReplicaIsNotTruncatedToAnOlderLeader(t *testing.T) {
-	t.Parallel()
-	r := newRestorable(t)
-	for _, topic := range []string{"t", "same"} {
-		r.create(11, topic, 1, 2)
-		r.put(topic, 0, "old")
-	}
-	r.stopAll()
-	backup, backup11 := r.copyDisk(1), r.copyDisk(11)
-	r.start(1, 11, 12)
-	r.await("t", "in sync", func(p *metadata.Partition) bool { return len(p.ISR) == 2 })
-	r.put("t", 0, "lost history")
-	r.stopAll()
-	r.node(1).FS, r.node(11).FS = backup, backup11
-	r.start(1, 11)
-	r.put("t", 0, "new history")
-	r.start(12)
-	for _, topic := range []string{"t", "same"} {
-		r.await(topic, "in sync", func(p *metadata.Partition) bool { return len(p.ISR) == 2 })
-	}
-	if same := r.aside("same"); len(same) > 0 {
-		t.Errorf("a replica that equals the leader's is set aside: %+v", same)
-	}
-	r.must(r.alter(aside.Restore, "t"))
-	r.expect("t", 0, "old", "lost history")
-	r.await("t", "in sync", func(p *metadata.Partition) bool { return len(p.ISR) == 2 })
-	replaced := r.aside("t")
-	if len(replaced) != 2 {
-		t.Fatalf("set aside: %+v, want both copies of the new history", replaced)
-	}
-	for _, replica := range replaced {
-		_, err := admin.AlterAside(t.Context(), r.client(11), replica, aside.Discard)
-		r.must(err)
-	}
-	if left := r.aside(""); len(left) > 0 {
-		t.Errorf("still set aside: %+v", left)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		r := newRestorable(t)
+		for _, topic := range []string{"t", "same"} {
+			r.create(11, topic, 1, 2)
+			r.put(topic, 0, "old")
+		}
+		r.stopAll()
+		backup, backup11 := r.copyDisk(1), r.copyDisk(11)
+		r.start(1, 11, 12)
+		r.await("t", "in sync", func(p *metadata.Partition) bool { return len(p.ISR) == 2 })
+		r.put("t", 0, "lost history")
+		r.stopAll()
+		r.node(1).FS, r.node(11).FS = backup, backup11
+		r.start(1, 11)
+		r.put("t", 0, "new history")
+		r.start(12)
+		for _, topic := range []string{"t", "same"} {
+			r.await(topic, "in sync", func(p *metadata.Partition) bool { return len(p.ISR) == 2 })
+		}
+		if same := r.aside("same"); len(same) > 0 {
+			t.Errorf("a replica that equals the leader's is set aside: %+v", same)
+		}
+		r.must(r.alter(aside.Restore, "t"))
+		r.expect("t", 0, "old", "lost history")
+		r.await("t", "in sync", func(p *metadata.Partition) bool { return len(p.ISR) == 2 })
+		replaced := r.aside("t")
+		if len(replaced) != 2 {
+			t.Fatalf("set aside: %+v, want both copies of the new history", replaced)
+		}
+		for _, replica := range replaced {
+			_, err := admin.AlterAside(t.Context(), r.client(11), replica, aside.Discard)
+			r.must(err)
+		}
+		if left := r.aside(""); len(left) > 0 {
+			t.Errorf("still set aside: %+v", left)
+		}
+	})
 }
 
 func TestRunningBrokerStopsAtARestoredController(t *testing.T) {
-	t.Parallel()
-	r := newRestorable(t)
-	backup := r.backUp()
-	for range 2 { // the brokers know a later term than the restored controller will have
+	virtual.Parallel(t, func(t *testing.T) {
+		r := newRestorable(t)
+		backup := r.backUp()
+		for range 2 { // the brokers know a later term than the restored controller will have
+			r.stop(1)
+			r.start(1)
+		}
+		r.create(11, "later", 1, 1)
 		r.stop(1)
+		r.node(1).FS = backup
 		r.start(1)
-	}
-	r.create(11, "later", 1, 1)
-	r.stop(1)
-	r.node(1).FS = backup
-	r.start(1)
-	wait.NoError(t, func() error {
-		if _, running := r.node(11).Broker(); running {
-			return errors.New("broker 11 still runs")
+		wait.NoError(t, func() error {
+			if _, running := r.node(11).Broker(); running {
+				return errors.New("broker 11 still runs")
+			}
+			return nil
+		})
+		for _, id := range []int{11, 12} {
+			if err := r.node(id).Stop(); id == 11 && !errors.Is(err, errRolledBack) {
+				t.Errorf("broker 11 stopped with %v", err)
+			}
 		}
-		return nil
 	})
-	for _, id := range []int{11, 12} {
-		if err := r.node(id).Stop(); id == 11 && !errors.Is(err, errRolledBack) {
-			t.Errorf("broker 11 stopped with %v", err)
-		}
-	}
 }
 
 func TestDeletionsAndMovesWhileDownFreeTheDisk(t *testing.T) {
-	t.Parallel()
-	r := newRestorable(t)
-	topics := []string{"deleted", "again", "moved"}
-	for _, topic := range topics {
-		r.create(11, topic, 1, 2)
-		r.put(topic, 0, "old")
-	}
-	r.stop(12)
-	r.deleteTopic("deleted")
-	r.deleteTopic("again")
-	r.create(11, "again", 1, 2)
-	r.move("moved", 11)
-	r.start(12)
-	if all := r.aside(""); len(all) > 0 {
-		t.Errorf("set aside: %+v", all)
-	}
-	names, err := r.node(12).FS.List(r.nodes[12].cfg.LogDirs[0])
-	r.must(err)
-	for _, topic := range topics {
-		if slices.Contains(names, topic+"-0") {
-			t.Errorf("broker 12 still has %s-0", topic)
+	virtual.Parallel(t, func(t *testing.T) {
+		r := newRestorable(t)
+		topics := []string{"deleted", "again", "moved"}
+		for _, topic := range topics {
+			r.create(11, topic, 1, 2)
+			r.put(topic, 0, "old")
 		}
-	}
+		r.stop(12)
+		r.deleteTopic("deleted")
+		r.deleteTopic("again")
+		r.create(11, "again", 1, 2)
+		r.move("moved", 11)
+		r.start(12)
+		if all := r.aside(""); len(all) > 0 {
+			t.Errorf("set aside: %+v", all)
+		}
+		names, err := r.node(12).FS.List(r.nodes[12].cfg.LogDirs[0])
+		r.must(err)
+		for _, topic := range topics {
+			if slices.Contains(names, topic+"-0") {
+				t.Errorf("broker 12 still has %s-0", topic)
+			}
+		}
+	})
 }
 
 // The only replica comes back from an old copy, with its mark of a clean shutdown, or on an empty disk.
 func TestBrokerWithLessThanItAcknowledgedDoesNotLead(t *testing.T) {
-	t.Parallel()
-	r := newRestorable(t)
-	r.create(11, "t", 1, 1)
-	r.move("t", 12)
-	r.put("t", 0, "old")
-	r.stop(12)
-	old := r.copyDisk(12)
-	r.start(12)
-	r.put("t", 0, "new")
-	restart := func(disk vfs.FS) {
+	virtual.Parallel(t, func(t *testing.T) {
+		r := newRestorable(t)
+		r.create(11, "t", 1, 1)
+		r.move("t", 12)
+		r.put("t", 0, "old")
 		r.stop(12)
-		r.node(12).FS = disk
+		old := r.copyDisk(12)
 		r.start(12)
-		r.sees(11, 11, 12)
-	}
-	whole := r.node(12).FS
-	restart(vfs.NewMem())
-	r.await("t", "offline", func(p *metadata.Partition) bool { return p.Leader == ids.NoNode })
-	restart(whole) // it was only not mounted
-	r.expect("t", 0, "old", "new")
-	restart(old)
-	r.await("t", "offline", leaderless)
-	r.electUncleanly("t")
-	r.put("t", 0, "after")
-	r.expect("t", 0, "old", "after")
-	restart(vfs.NewMem())
-	r.electUncleanly("t")
-	r.put("t", 0, "anew")
-	r.expect("t", 0, "anew")
+		r.put("t", 0, "new")
+		restart := func(disk vfs.FS) {
+			r.stop(12)
+			r.node(12).FS = disk
+			r.start(12)
+			r.sees(11, 11, 12)
+		}
+		whole := r.node(12).FS
+		restart(vfs.NewMem())
+		r.await("t", "offline", func(p *metadata.Partition) bool { return p.Leader == ids.NoNode })
+		restart(whole) // it was only not mounted
+		r.expect("t", 0, "old", "new")
+		restart(old)
+		r.await("t", "offline", leaderless)
+		r.electUncleanly("t")
+		r.put("t", 0, "after")
+		r.expect("t", 0, "old", "after")
+		restart(vfs.NewMem())
+		r.electUncleanly("t")
+		r.put("t", 0, "anew")
+		r.expect("t", 0, "anew")
+	})
 }
 
 func TestRemovedBrokerGetsNoShare(t *testing.T) {
-	t.Parallel()
-	r := newRestorable(t)
-	r.create(11, "t", 1, 1)
-	r.move("t", 11)
-	r.stop(12)
-	r.sees(11, 11)
-	resp, err := (&kmsg.UnregisterBrokerRequest{BrokerID: 12}).RequestWith(t.Context(), r.client(11).SeedBrokers()[0])
-	r.must(err)
-	r.must(kerr.ErrorForCode(resp.ErrorCode))
-	r.start(12)
-	if state := r.nodes[12].metadata.Image().Balancer(); !slices.Contains(state.Draining, 12) || slices.Contains(state.Joined, 12) {
-		t.Errorf("the balancer has %+v, want broker 12 drained", state)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		r := newRestorable(t)
+		r.create(11, "t", 1, 1)
+		r.move("t", 11)
+		r.stop(12)
+		r.sees(11, 11)
+		resp, err := (&kmsg.UnregisterBrokerRequest{BrokerID: 12}).RequestWith(t.Context(), r.client(11).SeedBrokers()[0])
+		r.must(err)
+		r.must(kerr.ErrorForCode(resp.ErrorCode))
+		r.start(12)
+		if state := r.nodes[12].metadata.Image().Balancer(); !slices.Contains(state.Draining, 12) || slices.Contains(state.Joined, 12) {
+			t.Errorf("the balancer has %+v, want broker 12 drained", state)
+		}
+	})
 }
 
 func TestVoterCannotBeUnregistered(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t)
-	c.start(0, 1, 2)
-	c.stop(2)
-	c.unfenced(0, 1, 2)
-	resp, err := (&kmsg.UnregisterBrokerRequest{BrokerID: 3}).RequestWith(t.Context(), c.client(0).SeedBrokers()[0])
-	c.must(err)
-	if resp.ErrorMessage == nil || !strings.Contains(*resp.ErrorMessage, "moldau quorum remove 3") {
-		t.Errorf("unregistering a voter: code %d, message %v", resp.ErrorCode, resp.ErrorMessage)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.start(0, 1, 2)
+		c.stop(2)
+		c.unfenced(0, 1, 2)
+		resp, err := (&kmsg.UnregisterBrokerRequest{BrokerID: 3}).RequestWith(t.Context(), c.client(0).SeedBrokers()[0])
+		c.must(err)
+		if resp.ErrorMessage == nil || !strings.Contains(*resp.ErrorMessage, "moldau quorum remove 3") {
+			t.Errorf("unregistering a voter: code %d, message %v", resp.ErrorCode, resp.ErrorMessage)
+		}
+	})
 }
 
 // A broker without the controller role has to ask who the voters are.
 func TestUnregisterControllerRefusesOnlyVoters(t *testing.T) {
-	t.Parallel()
-	s := newSplit(t, 1)
-	s.start(1, 11)
-	broker := s.client(11).SeedBrokers()[0]
-	for node, want := range map[int32]int16{1: kerr.InvalidRequest.Code, 2: 0} {
-		resp, err := (&kmsg.UnregisterControllerRequest{ControllerID: node}).RequestWith(t.Context(), broker)
-		if err != nil || resp.ErrorCode != want {
-			t.Errorf("node %d: %+v, %v", node, resp, err)
+	virtual.Parallel(t, func(t *testing.T) {
+		s := newSplit(t, 1)
+		s.start(1, 11)
+		broker := s.client(11).SeedBrokers()[0]
+		for node, want := range map[int32]int16{1: kerr.InvalidRequest.Code, 2: 0} {
+			resp, err := (&kmsg.UnregisterControllerRequest{ControllerID: node}).RequestWith(t.Context(), broker)
+			if err != nil || resp.ErrorCode != want {
+				t.Errorf("node %d: %+v, %v", node, resp, err)
+			}
 		}
-	}
+	})
 }

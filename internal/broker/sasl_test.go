@@ -22,6 +22,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/control/peer"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -79,33 +80,34 @@ func (h *harness) setPassword(cl *kgo.Client, user string, m kadm.ScramMechanism
 }
 
 func TestFirstAdminIsCreatedOnce(t *testing.T) {
-	t.Parallel()
-	h := newHarness(t, saslSettings()...)
-	n := h.add(1, inproc.Combined)
-	h.startNodes(n)
-	listed := plain.Auth{User: "listed", Pass: "secret"}.AsMechanism()
-	if !h.logsIn(n.Addr, scram256("admin", "first")) || !h.logsIn(n.Addr, scram512("admin", "first")) || !h.logsIn(n.Addr, listed) {
-		t.Fatal("the users of the settings cannot log in as soon as the broker serves")
-	}
-	if h.logsIn(n.Addr, plain.Auth{User: "admin", Pass: "first"}.AsMechanism()) {
-		t.Fatal("a SCRAM user logged in with PLAIN, which was not enabled")
-	}
-	change := func(m kadm.ScramMechanism, password string) {
-		cl := h.clientAt(n.Addr, kgo.SASL(listed))
-		h.setPassword(cl, "admin", m, password)
-		cl.Close()
-		h.stopNodes(n)
-		h.startNodes(n)
-	}
-	change(kadm.ScramSha256, "second")
-	if h.logsIn(n.Addr, scram256("admin", "first")) || !h.logsIn(n.Addr, scram256("admin", "second")) {
-		t.Fatal("a restart brought the first password back")
-	}
-	change(kadm.ScramSha256, "")
-	change(kadm.ScramSha512, "")
-	if h.logsIn(n.Addr, scram256("admin", "first")) || h.logsIn(n.Addr, scram512("admin", "first")) {
-		t.Fatal("a restart brought the deleted user back")
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		h := newHarness(t, saslSettings()...)
+		n := h.AddNode(1, inproc.Combined)
+		h.StartNodes(n)
+		listed := plain.Auth{User: "listed", Pass: "secret"}.AsMechanism()
+		if !h.logsIn(n.Addr, scram256("admin", "first")) || !h.logsIn(n.Addr, scram512("admin", "first")) || !h.logsIn(n.Addr, listed) {
+			t.Fatal("the users of the settings cannot log in as soon as the broker serves")
+		}
+		if h.logsIn(n.Addr, plain.Auth{User: "admin", Pass: "first"}.AsMechanism()) {
+			t.Fatal("a SCRAM user logged in with PLAIN, which was not enabled")
+		}
+		change := func(m kadm.ScramMechanism, password string) {
+			cl := h.clientAt(n.Addr, kgo.SASL(listed))
+			h.setPassword(cl, "admin", m, password)
+			cl.Close()
+			h.StopNodes(n)
+			h.StartNodes(n)
+		}
+		change(kadm.ScramSha256, "second")
+		if h.logsIn(n.Addr, scram256("admin", "first")) || !h.logsIn(n.Addr, scram256("admin", "second")) {
+			t.Fatal("a restart brought the first password back")
+		}
+		change(kadm.ScramSha256, "")
+		change(kadm.ScramSha512, "")
+		if h.logsIn(n.Addr, scram256("admin", "first")) || h.logsIn(n.Addr, scram512("admin", "first")) {
+			t.Fatal("a restart brought the deleted user back")
+		}
+	})
 }
 
 // saslLoad produces to a topic, and counts every request and connection that fails, retried or not.
@@ -156,43 +158,44 @@ func (l *saslLoad) advance(t *testing.T) {
 
 // The steps are those of docs/operate/authentication.md.
 func TestPasswordIsRotatedUnderLoad(t *testing.T) {
-	t.Parallel()
-	secret := filepath.Join(t.TempDir(), "cluster.secret")
-	if err := os.WriteFile(secret, []byte(peer.NewSecret().Text()), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	h := newHarness(t, saslSettings("cluster.secret.file", secret)...)
-	for id := 1; id <= 3; id++ {
-		h.add(id, inproc.Combined)
-	}
-	h.startNodes(h.Nodes...)
-	admin := h.clientAt(h.Nodes[1].Addr, kgo.SASL(scram512("admin", "first")))
-	if _, err := kadm.NewClient(admin).CreateTopic(t.Context(), 3, 3, nil, "load"); err != nil {
-		t.Fatal(err)
-	}
-	var load saslLoad
-	var stopOld func()
-	mechanisms := []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
-	logins := []func(user, password string) sasl.Mechanism{scram256, scram512}
-	for i := range 3 {
-		password := "password-" + strconv.Itoa(i)
-		h.setPassword(admin, "app", mechanisms[i%2], password)
-		h.awaitLogin(logins[i%2]("app", password), true)
-		if i > 0 {
+	virtual.Parallel(t, func(t *testing.T) {
+		secret := filepath.Join(t.TempDir(), "cluster.secret")
+		if err := os.WriteFile(secret, []byte(peer.NewSecret().Text()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		h := newHarness(t, saslSettings("cluster.secret.file", secret)...)
+		for id := 1; id <= 3; id++ {
+			h.AddNode(id, inproc.Combined)
+		}
+		h.StartNodes(h.Nodes...)
+		admin := h.clientAt(h.Nodes[1].Addr, kgo.SASL(scram512("admin", "first")))
+		if _, err := kadm.NewClient(admin).CreateTopic(t.Context(), 3, 3, nil, "load"); err != nil {
+			t.Fatal(err)
+		}
+		var load saslLoad
+		var stopOld func()
+		mechanisms := []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
+		logins := []func(user, password string) sasl.Mechanism{scram256, scram512}
+		for i := range 3 {
+			password := "password-" + strconv.Itoa(i)
+			h.setPassword(admin, "app", mechanisms[i%2], password)
+			h.awaitLogin(logins[i%2]("app", password), true)
+			if i > 0 {
+				load.advance(t)
+				h.awaitLogin(logins[(i-1)%2]("app", "password-"+strconv.Itoa(i-1)), true) // both work meanwhile
+			}
+			stop := load.run(&h, logins[i%2]("app", password))
+			if i > 0 {
+				stopOld()
+				h.setPassword(admin, "app", mechanisms[(i-1)%2], "")
+				h.awaitLogin(logins[(i-1)%2]("app", "password-"+strconv.Itoa(i-1)), false)
+			}
 			load.advance(t)
-			h.awaitLogin(logins[(i-1)%2]("app", "password-"+strconv.Itoa(i-1)), true) // both work meanwhile
+			stopOld = stop
 		}
-		stop := load.run(&h, logins[i%2]("app", password))
-		if i > 0 {
-			stopOld()
-			h.setPassword(admin, "app", mechanisms[(i-1)%2], "")
-			h.awaitLogin(logins[(i-1)%2]("app", "password-"+strconv.Itoa(i-1)), false)
+		stopOld()
+		if failures := load.failures.Load(); failures > 0 || load.logins.Load() < 3 {
+			t.Fatalf("%d failures for %d records and %d logins", failures, load.produced.Load(), load.logins.Load())
 		}
-		load.advance(t)
-		stopOld = stop
-	}
-	stopOld()
-	if failures := load.failures.Load(); failures > 0 || load.logins.Load() < 3 {
-		t.Fatalf("%d failures for %d records and %d logins", failures, load.produced.Load(), load.logins.Load())
-	}
+	})
 }

@@ -76,5 +76,17 @@ func (s series) expect(t *testing.T, want series) {
 
 func awaitSum(t *testing.T, want series, nodes ...*Broker) {
 	t.Helper()
-	wait.NoError(t, func() error { return scrapeAll(t, nodes...).differences(want) })
+	wait.NoError(t, paced(func() error { return scrapeAll(t, nodes...).differences(want) }))
+}
+
+// awaitAbove waits until a series is finite and above a value, and returns it.
+func awaitAbove(t *testing.T, b *Broker, name string, low float64) (got float64) {
+	t.Helper()
+	wait.NoError(t, paced(func() error {
+		if got = scrape(t, b)[name]; got > low && !math.IsInf(got, 0) {
+			return nil
+		}
+		return fmt.Errorf("%s is %v, want more than %v", name, got, low)
+	}))
+	return got
 }

@@ -17,7 +17,8 @@ import (
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
-// hangs has writes to the segments of topic t wait from hang to release.
+// hangs has writes to the segments of topic t wait from hang to release. They hold the mutex of their
+// log meanwhile, which would stop virtual time.
 func hangs(disk *vfs.Fault) (hang, release func()) {
 	var hanging atomic.Bool
 	released := make(chan struct{})
@@ -30,10 +31,10 @@ func hangs(disk *vfs.Fault) (hang, release func()) {
 }
 
 // Others take over from a leader whose append does not return. Once it has, that broker has what they have, and not what it wrote so late.
-func TestOthersLeadWhileADiskHangs(t *testing.T) {
+func TestRealOthersLeadWhileADiskHangs(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	c.settings = []string{"log.dir.stall.timeout.ms", "1000"}
+	c.addSettings("log.dir.stall.timeout.ms", "1000")
 	for i := range c.faults {
 		c.faults[i] = vfs.NewFault(c.disks[i])
 	}
@@ -60,7 +61,7 @@ func TestOthersLeadWhileADiskHangs(t *testing.T) {
 }
 
 // Nobody could take over from a lone broker, so that it goes on serving what needs no hung disk. Its stop does not wait for that disk.
-func TestALoneBrokerServesWhileADiskHangs(t *testing.T) {
+func TestRealALoneBrokerServesWhileADiskHangs(t *testing.T) {
 	t.Parallel()
 	disk := vfs.NewFault(vfs.NewMem())
 	b := started(t, disk, [2]string{"log.dir.stall.timeout.ms", "1000"})

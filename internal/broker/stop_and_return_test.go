@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/test/harness/testcluster"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -51,43 +53,45 @@ func TestControlledShutdownCanBeDisabled(t *testing.T) {
 	t.Parallel()
 	for _, enabled := range []bool{true, false} {
 		t.Run(fmt.Sprint(enabled), func(t *testing.T) {
-			t.Parallel()
-			var logged logLines
-			c := embedded.Start(t, embedded.Nodes(3), embedded.Topic("t", 3), logged.option(),
-				embedded.Config("controlled.shutdown.enable", fmt.Sprint(enabled)))
-			if err := c.Stop(2); err != nil {
-				t.Fatal(err)
-			}
-			logged.await(t, "broker is fenced", "broker=2")
-			if got := len(logged.matching("broker is in controlled shutdown", "broker=2")) > 0; got != enabled {
-				t.Errorf("controlled shutdown: %v, want %v", got, enabled)
-			}
+			virtual.Parallel(t, func(t *testing.T) {
+				var logged logLines
+				c := testcluster.Start(t, embedded.Nodes(3), embedded.Topic("t", 3), logged.option(),
+					embedded.Config("controlled.shutdown.enable", fmt.Sprint(enabled)))
+				if err := c.Stop(2); err != nil {
+					t.Fatal(err)
+				}
+				logged.await(t, "broker is fenced", "broker=2")
+				if got := len(logged.matching("broker is in controlled shutdown", "broker=2")) > 0; got != enabled {
+					t.Errorf("controlled shutdown: %v, want %v", got, enabled)
+				}
+			})
 		})
 	}
 }
 
 func TestOnlyReplicaReturnsWithAnEmptyDisk(t *testing.T) {
-	t.Parallel()
-	var logged logLines
-	dir := t.TempDir()
-	c := embedded.Start(t, embedded.Nodes(3), embedded.DataDir(dir), logged.option(),
-		embedded.Config("default.replication.factor", "1"), embedded.Topic("single", 3))
-	if err := c.Restart(t.Context(), 2); err != nil {
-		t.Fatal(err)
-	}
-	if lost := logged.matching("records are lost"); len(lost) > 0 {
-		t.Fatalf("a restart with the same disk logged %q", lost)
-	}
-	if err := c.Stop(2); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(filepath.Join(dir, "node2")); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Restart(t.Context(), 2); err != nil {
-		t.Fatal(err)
-	}
-	if lost := logged.matching("level=ERROR", "records are lost", "node=2", "partition=single-"); len(lost) != 1 {
-		t.Errorf("node 2 had one of the three partitions, and logged %q", lost)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		var logged logLines
+		dir := t.TempDir()
+		c := testcluster.Start(t, embedded.Nodes(3), embedded.DataDir(dir), logged.option(),
+			embedded.Config("default.replication.factor", "1"), embedded.Topic("single", 3))
+		if err := c.Restart(t.Context(), 2); err != nil {
+			t.Fatal(err)
+		}
+		if lost := logged.matching("records are lost"); len(lost) > 0 {
+			t.Fatalf("a restart with the same disk logged %q", lost)
+		}
+		if err := c.Stop(2); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.RemoveAll(filepath.Join(dir, "node2")); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Restart(t.Context(), 2); err != nil {
+			t.Fatal(err)
+		}
+		if lost := logged.matching("level=ERROR", "records are lost", "node=2", "partition=single-"); len(lost) != 1 {
+			t.Errorf("node 2 had one of the three partitions, and logged %q", lost)
+		}
+	})
 }

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/log"
 	"github.com/moldau/moldau/internal/storage/objstore"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -51,8 +51,8 @@ func withTieredTopic(t *testing.T, configs []string, test func(*testing.T, *tier
 
 // withBucket runs a test on a tieredCluster that has no topic yet.
 func withBucket(t *testing.T, test func(*testing.T, *tieredCluster)) {
-	inVirtualTime(t, func(t *testing.T, plain *cluster) {
-		c := &tieredCluster{cluster: plain, objects: objstore.NewMemory()}
+	virtual.Always(t, func(t *testing.T) {
+		c := &tieredCluster{cluster: newCluster(t), objects: objstore.NewMemory()}
 		c.store = objstore.NewFaulty(c.objects)
 		create := c.New
 		c.New = func(cfg *config.Broker, env inproc.Env) (*Broker, error) {
@@ -62,22 +62,15 @@ func withBucket(t *testing.T, test func(*testing.T, *tieredCluster)) {
 			}
 			return b, err
 		}
-		c.settings = []string{
+		c.addSettings(
 			"remote.log.storage.system.enable", "true", "remote.storage.url", "file:///bucket",
 			"remote.log.manager.task.interval.ms", "1000", "remote.log.delete.grace.ms", fmt.Sprint(tieredGrace.Milliseconds()),
 			"log.retention.check.interval.ms", "1000", "log.initial.task.delay.ms", "0", "log.cleaner.backoff.ms", "500",
 			"auto.leader.rebalance.enable", "false", "transaction.state.log.num.partitions", "1",
-		}
+		)
 		c.start(0, 1, 2)
 		test(t, c)
 	})
-}
-
-func (c *tieredCluster) must(errs ...error) {
-	c.t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		c.t.Fatal(err)
-	}
 }
 
 // anyNode returns the index of a node that runs.

@@ -191,7 +191,7 @@ func TestUploadsWaitForTheirLagAndTheirQuota(t *testing.T) {
 		c.onlyRemote()
 
 		c.stopAll()
-		c.settings = append(c.settings, "remote.log.manager.copy.max.bytes.per.second", "100")
+		c.addSettings("remote.log.manager.copy.max.bytes.per.second", "100")
 		c.start(0, 1, 2)
 		c.set("remote.copy.lag.ms", "0", "local.retention.ms", "1")
 		before := c.remote().Bytes

@@ -19,10 +19,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -96,7 +98,7 @@ func (s stores) secret() []string {
 
 func dialTLS(source *certs.Source) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		conn, err := sockets.Dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
@@ -207,137 +209,140 @@ func servedName(t *testing.T, source *certs.Source, address string) string {
 // A cluster with mutual TLS on every listener moves to another authority while one client writes
 // and another keeps opening connections. No connection and no request fails.
 func TestTLSCertificatesRotateUnderLoad(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t)
-	oldCA, newCA := newAuthority(t, "old"), newAuthority(t, "new")
-	nodes, user := newStores(t, oldCA, "127.0.0.1"), newStores(t, oldCA, "client")
-	user.trust(oldCA, newCA)
-	c.settings = append(append(nodes.settings(), nodes.secret()...), "ssl.client.auth", "required",
-		"listener.security.protocol.map", "PLAINTEXT:SSL,CONTROLLER:SSL", "http.listener", "127.0.0.1:0")
-	c.start(0, 1, 2)
-	source, watch := user.open(), &failures{t: t}
-	defer watch.off.Store(true)
-	options := []kgo.Opt{kgo.Dialer(dialTLS(source)), kgo.WithHooks(watch)}
-	writer := c.client(0, options...)
-	if _, err := kadm.NewClient(writer).CreateTopic(t.Context(), 1, 3, nil, "load"); err != nil {
-		t.Fatal(err)
-	}
-	awaitISR(c, "load")
-	load := startSequence(t, writer, "load")
-	load.running.Go(func() {
-		for i := 0; !load.done.Load(); i++ {
-			cl, _ := kgo.NewClient(kgo.Dialer(dialTLS(source)), kgo.SeedBrokers(c.clients[i%3]), kgo.RequestRetries(0))
-			watch.note(cl.Ping(context.Background()))
-			cl.Close()
-			time.Sleep(20 * time.Millisecond)
+	virtual.Parallel(t, func(t *testing.T) {
+		c := newCluster(t)
+		oldCA, newCA := newAuthority(t, "old"), newAuthority(t, "new")
+		nodes, user := newStores(t, oldCA, "127.0.0.1"), newStores(t, oldCA, "client")
+		user.trust(oldCA, newCA)
+		c.addSettings(append(append(nodes.settings(), nodes.secret()...), "ssl.client.auth", "required",
+			"listener.security.protocol.map", "PLAINTEXT:SSL,CONTROLLER:SSL", "http.listener", "127.0.0.1:0")...)
+		c.start(0, 1, 2)
+		source, watch := user.open(), &failures{t: t}
+		defer watch.off.Store(true)
+		options := []kgo.Opt{kgo.Dialer(dialTLS(source)), kgo.WithHooks(watch)}
+		writer := c.client(0, options...)
+		if _, err := kadm.NewClient(writer).CreateTopic(t.Context(), 1, 3, nil, "load"); err != nil {
+			t.Fatal(err)
 		}
-	})
-	reloadAll := func() (err error) {
-		for _, b := range c.nodes {
-			for _, s := range b.certificates {
-				err = errors.Join(err, s.Reload())
+		awaitISR(c, "load")
+		load := startSequence(t, writer, "load")
+		load.running.Go(func() {
+			for i := 0; !load.done.Load(); i++ {
+				cl, _ := kgo.NewClient(kgo.Dialer(dialTLS(source)), kgo.SeedBrokers(c.clients[i%3]), kgo.RequestRetries(0))
+				watch.note(cl.Ping(context.Background()))
+				cl.Close()
+				time.Sleep(20 * time.Millisecond)
 			}
+		})
+		reloadAll := func() (err error) {
+			for _, b := range c.nodes {
+				for _, s := range b.certificates {
+					err = errors.Join(err, s.Reload())
+				}
+			}
+			load.awaitProgress()
+			return err
 		}
-		load.awaitProgress()
-		return err
-	}
 
-	nodes.write("node.pem", newCA.Pair().Key[:100])
-	if reloadAll() == nil || servedName(t, source, c.clients[0]) != "first" || scrape(t, c.nodes[0])[`moldau_tls_reload_failing{listener="PLAINTEXT"}`] != 1 {
-		t.Fatal("a half-written key store was not reported, or has replaced the certificate")
-	}
-	nodes.issue(oldCA, certs.Request{Subject: pkix.Name{CommonName: "first"}, Hosts: []string{"127.0.0.1"}})
-	nodes.trust(oldCA, newCA)
-	if err := reloadAll(); err != nil {
-		t.Fatal(err)
-	}
-	expiry := time.Now().Add(48 * time.Hour)
-	nodes.issue(newCA, certs.Request{Subject: pkix.Name{CommonName: "second"}, Hosts: []string{"127.0.0.1"}, NotAfter: expiry})
-	for _, address := range c.clients { // nothing but new connections causes this reload
-		wait.Until(t, "the new certificate", func() bool { time.Sleep(50 * time.Millisecond); return servedName(t, source, address) == "second" })
-	}
-	if err := scrape(t, c.nodes[0]).differences(series{
-		`moldau_tls_certificate_expiry_timestamp_seconds{listener="PLAINTEXT",store="keystore"}`: float64(expiry.Unix()),
-		`moldau_tls_reload_failing{listener="PLAINTEXT"}`:                                        0,
-	}); err != nil {
-		t.Error(err)
-	}
-	user.issue(newCA, certs.Request{Subject: pkix.Name{CommonName: "client"}})
-	if err := errors.Join(source.Reload(), reloadAll()); err != nil {
-		t.Fatal(err)
-	}
-	load.finish(c.client(1, options...))
+		nodes.write("node.pem", newCA.Pair().Key[:100])
+		if reloadAll() == nil || servedName(t, source, c.clients[0]) != "first" || scrape(t, c.nodes[0])[`moldau_tls_reload_failing{listener="PLAINTEXT"}`] != 1 {
+			t.Fatal("a half-written key store was not reported, or has replaced the certificate")
+		}
+		nodes.issue(oldCA, certs.Request{Subject: pkix.Name{CommonName: "first"}, Hosts: []string{"127.0.0.1"}})
+		nodes.trust(oldCA, newCA)
+		if err := reloadAll(); err != nil {
+			t.Fatal(err)
+		}
+		expiry := time.Now().Add(48 * time.Hour)
+		nodes.issue(newCA, certs.Request{Subject: pkix.Name{CommonName: "second"}, Hosts: []string{"127.0.0.1"}, NotAfter: expiry})
+		for _, address := range c.clients { // nothing but new connections causes this reload
+			wait.Until(t, "the new certificate", func() bool { time.Sleep(50 * time.Millisecond); return servedName(t, source, address) == "second" })
+		}
+		if err := scrape(t, c.nodes[0]).differences(series{
+			`moldau_tls_certificate_expiry_timestamp_seconds{listener="PLAINTEXT",store="keystore"}`: float64(expiry.Unix()),
+			`moldau_tls_reload_failing{listener="PLAINTEXT"}`:                                        0,
+		}); err != nil {
+			t.Error(err)
+		}
+		user.issue(newCA, certs.Request{Subject: pkix.Name{CommonName: "client"}})
+		if err := errors.Join(source.Reload(), reloadAll()); err != nil {
+			t.Fatal(err)
+		}
+		load.finish(c.client(1, options...))
 
-	watch.off.Store(true)
-	nodes.trust(newCA)
-	c.stop(2)
-	c.start(2) // trusts only the new authority
-	awaitISR(c, "load")
+		watch.off.Store(true)
+		nodes.trust(newCA)
+		c.stop(2)
+		c.start(2) // trusts only the new authority
+		awaitISR(c, "load")
+	})
 }
 
 // The three rolling restarts of docs/operate/tls.md take a plaintext cluster to TLS while it is written to.
 func TestTLSByRollingRestarts(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t)
-	s := newStores(t, newAuthority(t, "ca"), "127.0.0.1")
-	secure := []string{c.reserveAddr(), c.reserveAddr(), c.reserveAddr()}
-	c.start(0, 1, 2)
-	c.unfenced(0, 1, 2, 3)
-	writer := c.client(0, kgo.MetadataMinAge(20*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
-	if _, err := kadm.NewClient(writer).CreateTopic(t.Context(), 1, 3, nil, "load"); err != nil {
-		t.Fatal(err)
-	}
-	awaitISR(c, "load")
-	load := startSequence(t, writer, "load")
-	// The writer's listener stays, so that one client witnesses all steps.
-	for _, step := range [][2]string{{"PLAINTEXT", "accept"}, {"SSL", "connect"}, {"SSL", "none"}} {
-		for i, n := range c.Nodes {
-			c.stop(i)
-			n.Settings = inproc.Settings(append(s.settings(),
-				"listeners", fmt.Sprintf("PLAINTEXT://%s,SSL://%s,CONTROLLER://%s", n.Addr, secure[i], n.ControllerAddr),
-				"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:SSL",
-				"inter.broker.listener.name", step[0], "controller.tls.migration", step[1])...)
-			c.start(i)
-			awaitISR(c, "load")
-			load.awaitProgress()
+	virtual.Parallel(t, func(t *testing.T) {
+		c := newCluster(t)
+		s := newStores(t, newAuthority(t, "ca"), "127.0.0.1")
+		secure := []string{c.FreeAddr(), c.FreeAddr(), c.FreeAddr()}
+		c.start(0, 1, 2)
+		c.unfenced(0, 1, 2, 3)
+		writer := c.client(0, kgo.MetadataMinAge(20*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))
+		if _, err := kadm.NewClient(writer).CreateTopic(t.Context(), 1, 3, nil, "load"); err != nil {
+			t.Fatal(err)
 		}
-	}
-	load.finish(c.clientAt(secure[0], kgo.Dialer(dialTLS(s.open()))))
+		awaitISR(c, "load")
+		load := startSequence(t, writer, "load")
+		// The writer's listener stays, so that one client witnesses all steps.
+		for _, step := range [][2]string{{"PLAINTEXT", "accept"}, {"SSL", "connect"}, {"SSL", "none"}} {
+			for i, n := range c.Nodes {
+				c.stop(i)
+				n.Settings = inproc.Settings(append(s.settings(),
+					"listeners", fmt.Sprintf("PLAINTEXT://%s,SSL://%s,CONTROLLER://%s", n.Addr, secure[i], n.ControllerAddr),
+					"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:SSL",
+					"inter.broker.listener.name", step[0], "controller.tls.migration", step[1])...)
+				c.start(i)
+				awaitISR(c, "load")
+				load.awaitProgress()
+			}
+		}
+		load.finish(c.clientAt(secure[0], kgo.Dialer(dialTLS(s.open()))))
 
-	registered, _ := c.nodes[0].metadata.Image().Broker(2)
-	if e, _ := registered.Endpoint("SSL"); e.Protocol != 1 {
-		t.Errorf("the SSL listener is registered with protocol %d", e.Protocol)
-	}
-	if err := c.nodes[0].nodes.greet(t.Context(), route{address: c.Nodes[1].ControllerAddr}, 2, peer.ChannelBroker); !errors.Is(err, peer.ErrTLS) {
-		t.Errorf("a plaintext hello after the migration: %v", err)
-	}
+		registered, _ := c.nodes[0].metadata.Image().Broker(2)
+		if e, _ := registered.Endpoint("SSL"); e.Protocol != 1 {
+			t.Errorf("the SSL listener is registered with protocol %d", e.Protocol)
+		}
+		if err := c.nodes[0].nodes.greet(t.Context(), route{address: c.Nodes[1].ControllerAddr}, 2, peer.ChannelBroker); !errors.Is(err, peer.ErrTLS) {
+			t.Errorf("a plaintext hello after the migration: %v", err)
+		}
+	})
 }
 
 // A node joins over TLS, and fails at once if the controller's certificate is for another host.
 func TestTLSJoinVerifiesTheHostName(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t)
-	c.settings = append(newStores(t, newAuthority(t, "ca"), "localhost").settings(),
-		"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL", "ssl.endpoint.identification.algorithm", "")
-	c.start(0, 1, 2)
-	joiner := c.add(4, config.Roles{Broker: true})
-	join := func(address string, more ...string) error {
-		joiner.Settings = inproc.Settings(append(more, "controller.quorum.voters", "", "controller.quorum.join", address)...)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		return joiner.Start(ctx)
-	}
-	address := c.Nodes[0].ControllerAddr
-	if err := join(address, "ssl.endpoint.identification.algorithm", "https"); err == nil || !strings.Contains(err.Error(), "cannot validate certificate for 127.0.0.1") {
-		t.Errorf("joining at a host that the certificate does not name: %v", err)
-	}
-	if err := join(address, "listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"); err == nil || !strings.Contains(err.Error(), "listener uses TLS") {
-		t.Errorf("joining in plaintext: %v", err)
-	}
-	if err := join(address); err != nil {
-		t.Fatal(err)
-	}
-	c.unfenced(0, 1, 2, 3, 4)
+	virtual.Parallel(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.addSettings(append(newStores(t, newAuthority(t, "ca"), "localhost").settings(),
+			"listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL", "ssl.endpoint.identification.algorithm", "")...)
+		c.start(0, 1, 2)
+		joiner := c.AddNode(4, config.Roles{Broker: true})
+		join := func(address string, more ...string) error {
+			joiner.Settings = inproc.Settings(append(more, "controller.quorum.voters", "", "controller.quorum.join", address)...)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			return joiner.Start(ctx)
+		}
+		address := c.Nodes[0].ControllerAddr
+		if err := join(address, "ssl.endpoint.identification.algorithm", "https"); err == nil || !strings.Contains(err.Error(), "cannot validate certificate for 127.0.0.1") {
+			t.Errorf("joining at a host that the certificate does not name: %v", err)
+		}
+		if err := join(address, "listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"); err == nil || !strings.Contains(err.Error(), "listener uses TLS") {
+			t.Errorf("joining in plaintext: %v", err)
+		}
+		if err := join(address); err != nil {
+			t.Fatal(err)
+		}
+		c.unfenced(0, 1, 2, 3, 4)
+	})
 }
 
 func TestMayBePublic(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/inproc"
 	"github.com/moldau/moldau/internal/security/auth/delegation"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -29,9 +30,9 @@ func startTokenCluster(t *testing.T) *tokenCluster {
 	c := &tokenCluster{harness: newHarness(t, saslSettings(append(stores{t, t.TempDir()}.secret(),
 		"delegation.token.secret.key", "key", "authorizer.class.name", config.StandardAuthorizer,
 		"super.users", "User:admin", "allow.everyone.if.no.acl.found", "true")...)...)}
-	c.add(1, config.Roles{Controller: true})
-	c.broker = c.add(2, config.Roles{Broker: true})
-	c.startNodes(c.Nodes...)
+	c.AddNode(1, config.Roles{Controller: true})
+	c.broker = c.AddNode(2, config.Roles{Broker: true})
+	c.StartNodes(c.Nodes...)
 	c.admin = c.clientAt(c.broker.Addr, kgo.SASL(scram512("admin", "first")))
 	return c
 }
@@ -82,94 +83,98 @@ func wantKafkaError(t *testing.T, what string, got, want error) {
 }
 
 func TestTokenGrantsNoOtherTokens(t *testing.T) {
-	t.Parallel()
-	c, ctx := startTokenCluster(t), t.Context()
-	token := c.create(c.admin)
-	job := kadm.NewClient(c.clientAt(c.broker.Addr, kgo.SASL(tokenAuth(token).AsSha256Mechanism())))
-	_, err := job.CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
-	wantKafkaError(t, "a token creates one", err, kerr.DelegationTokenRequestNotAllowed)
-	_, err = job.RenewDelegationToken(ctx, token.HMAC, time.Hour)
-	wantKafkaError(t, "a token renews itself", err, kerr.DelegationTokenRequestNotAllowed)
-	_, err = job.DescribeDelegationTokens(ctx)
-	wantKafkaError(t, "a token reads others", err, kerr.DelegationTokenRequestNotAllowed)
+	virtual.Parallel(t, func(t *testing.T) {
+		c, ctx := startTokenCluster(t), t.Context()
+		token := c.create(c.admin)
+		job := kadm.NewClient(c.clientAt(c.broker.Addr, kgo.SASL(tokenAuth(token).AsSha256Mechanism())))
+		_, err := job.CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
+		wantKafkaError(t, "a token creates one", err, kerr.DelegationTokenRequestNotAllowed)
+		_, err = job.RenewDelegationToken(ctx, token.HMAC, time.Hour)
+		wantKafkaError(t, "a token renews itself", err, kerr.DelegationTokenRequestNotAllowed)
+		_, err = job.DescribeDelegationTokens(ctx)
+		wantKafkaError(t, "a token reads others", err, kerr.DelegationTokenRequestNotAllowed)
 
-	bob := kadm.NewClient(c.newUser("bob"))
-	_, err = bob.CreateDelegationToken(ctx, kadm.CreateDelegationToken{Owner: &token.Owner})
-	wantKafkaError(t, "a token for another user without a rule", err, kerr.DelegationTokenAuthorizationFailed)
-	_, err = bob.ExpireDelegationToken(ctx, token.HMAC, -time.Second)
-	wantKafkaError(t, "revoking another user's token", err, kerr.DelegationTokenOwnerMismatch)
-	if seen, err := bob.DescribeDelegationTokens(ctx); err != nil || len(seen) > 0 {
-		t.Fatalf("without a rule, bob sees %d tokens (%v)", len(seen), err)
-	}
-	if c.logsIn(c.broker.Addr, scram256(token.TokenID, tokenAuth(token).Pass)) {
-		t.Fatal("a token has logged in without tokenauth")
-	}
-	token.HMAC[0]++
-	c.wantLoginError(token, "invalid credentials")
+		bob := kadm.NewClient(c.newUser("bob"))
+		_, err = bob.CreateDelegationToken(ctx, kadm.CreateDelegationToken{Owner: &token.Owner})
+		wantKafkaError(t, "a token for another user without a rule", err, kerr.DelegationTokenAuthorizationFailed)
+		_, err = bob.ExpireDelegationToken(ctx, token.HMAC, -time.Second)
+		wantKafkaError(t, "revoking another user's token", err, kerr.DelegationTokenOwnerMismatch)
+		if seen, err := bob.DescribeDelegationTokens(ctx); err != nil || len(seen) > 0 {
+			t.Fatalf("without a rule, bob sees %d tokens (%v)", len(seen), err)
+		}
+		if c.logsIn(c.broker.Addr, scram256(token.TokenID, tokenAuth(token).Pass)) {
+			t.Fatal("a token has logged in without tokenauth")
+		}
+		token.HMAC[0]++
+		c.wantLoginError(token, "invalid credentials")
+	})
 }
 
 func TestTokenSessionEndsWithItsToken(t *testing.T) {
-	t.Parallel()
-	c, ctx := startTokenCluster(t), t.Context()
-	tokens := map[string]kadm.DelegationToken{}
-	for _, user := range []string{"expired", "revoked", "deleted"} {
-		owner := c.newUser(user)
-		token := c.create(owner)
-		job := c.clientAt(c.broker.Addr, kgo.SASL(tokenAuth(token).AsSha256Mechanism()), kgo.ConnIdleTimeout(10*time.Minute), kgo.DisableClientMetrics())
-		if err := job.Ping(ctx); err != nil {
-			t.Fatal(err)
+	virtual.Parallel(t, func(t *testing.T) {
+		c, ctx := startTokenCluster(t), t.Context()
+		tokens := map[string]kadm.DelegationToken{}
+		for _, user := range []string{"expired", "revoked", "deleted"} {
+			owner := c.newUser(user)
+			token := c.create(owner)
+			job := c.clientAt(c.broker.Addr, kgo.SASL(tokenAuth(token).AsSha256Mechanism()), kgo.ConnIdleTimeout(10*time.Minute), kgo.DisableClientMetrics())
+			if err := job.Ping(ctx); err != nil {
+				t.Fatal(err)
+			}
+			var err error
+			switch user {
+			case "expired":
+				_, err = kadm.NewClient(owner).ExpireDelegationToken(ctx, token.HMAC, time.Millisecond)
+			case "revoked":
+				_, err = kadm.NewClient(c.admin).ExpireDelegationToken(ctx, token.HMAC, -time.Second)
+			case "deleted":
+				c.setPassword(c.admin, user, kadm.ScramSha256, "")
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			owner.Close()
+			tokens[user] = token
 		}
-		var err error
-		switch user {
-		case "expired":
-			_, err = kadm.NewClient(owner).ExpireDelegationToken(ctx, token.HMAC, time.Millisecond)
-		case "revoked":
-			_, err = kadm.NewClient(c.admin).ExpireDelegationToken(ctx, token.HMAC, -time.Second)
-		case "deleted":
-			c.setPassword(c.admin, user, kadm.ScramSha256, "")
+		for user, cause := range map[string]string{"expired": "expired at", "revoked": "no delegation token", "deleted": "no delegation token"} {
+			wait.Until(t, "the idle connection of "+user+" to be closed", func() bool { return c.connections(user) == 0 })
+			c.wantLoginError(tokens[user], cause)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		owner.Close()
-		tokens[user] = token
-	}
-	for user, cause := range map[string]string{"expired": "expired at", "revoked": "no delegation token", "deleted": "no delegation token"} {
-		wait.Until(t, "the idle connection of "+user+" to be closed", func() bool { return c.connections(user) == 0 })
-		c.wantLoginError(tokens[user], cause)
-	}
+	})
 }
 
 func TestDeletedUsersSessionGetsNoToken(t *testing.T) {
-	t.Parallel()
-	c := startTokenCluster(t)
-	session := c.newUser("alice").SeedBrokers()[0]
-	create := func() error {
-		resp, err := kmsg.NewPtrCreateDelegationTokenRequest().RequestWith(t.Context(), session)
-		if err != nil {
-			return err
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startTokenCluster(t)
+		session := c.newUser("alice").SeedBrokers()[0]
+		create := func() error {
+			resp, err := kmsg.NewPtrCreateDelegationTokenRequest().RequestWith(t.Context(), session)
+			if err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(resp.ErrorCode)
 		}
-		return kerr.ErrorForCode(resp.ErrorCode)
-	}
-	wantKafkaError(t, "before the deletion", create(), nil)
-	c.setPassword(c.admin, "alice", kadm.ScramSha256, "")
-	wait.Until(t, "the user to be gone", func() bool { return !c.logsIn(c.broker.Addr, scram256("alice", "secret")) })
-	wantKafkaError(t, "after the deletion", create(), kerr.DelegationTokenRequestNotAllowed)
+		wantKafkaError(t, "before the deletion", create(), nil)
+		c.setPassword(c.admin, "alice", kadm.ScramSha256, "")
+		wait.Until(t, "the user to be gone", func() bool { return !c.logsIn(c.broker.Addr, scram256("alice", "secret")) })
+		wantKafkaError(t, "after the deletion", create(), kerr.DelegationTokenRequestNotAllowed)
+	})
 }
 
 func TestTokenKeysThatDifferAreReported(t *testing.T) {
-	t.Parallel()
-	c := startTokenCluster(t)
-	token := c.create(c.admin)
-	c.stopNodes(c.broker)
-	c.broker.Settings = inproc.Settings("delegation.token.secret.key", "another")
-	c.startNodes(c.broker)
-	c.wantLoginError(token, "another delegation.token.secret.key")
-	admin := kadm.NewClient(c.clientAt(c.broker.Addr, kgo.SASL(scram512("admin", "first"))))
-	_, err := admin.CreateDelegationToken(t.Context(), kadm.CreateDelegationToken{})
-	wantKafkaError(t, "a token that would not work on its broker", err, kerr.DelegationTokenAuthDisabled)
-	wait.Until(t, "only the first token to be listed, without an HMAC", func() bool {
-		seen, _ := admin.DescribeDelegationTokens(t.Context())
-		return len(seen) == 1 && len(seen[0].HMAC) == 0
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startTokenCluster(t)
+		token := c.create(c.admin)
+		c.StopNodes(c.broker)
+		c.broker.Settings = inproc.Settings("delegation.token.secret.key", "another")
+		c.StartNodes(c.broker)
+		c.wantLoginError(token, "another delegation.token.secret.key")
+		admin := kadm.NewClient(c.clientAt(c.broker.Addr, kgo.SASL(scram512("admin", "first"))))
+		_, err := admin.CreateDelegationToken(t.Context(), kadm.CreateDelegationToken{})
+		wantKafkaError(t, "a token that would not work on its broker", err, kerr.DelegationTokenAuthDisabled)
+		wait.Until(t, "only the first token to be listed, without an HMAC", func() bool {
+			seen, _ := admin.DescribeDelegationTokens(t.Context())
+			return len(seen) == 1 && len(seen[0].HMAC) == 0
+		})
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/kafka/undelete"
 	"github.com/moldau/moldau/internal/storage/vfs"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -30,15 +31,15 @@ type undeleteCluster struct{ *tieredCluster }
 
 func withKeptTopic(t *testing.T, test func(*testing.T, undeleteCluster)) {
 	t.Parallel()
-	inVirtualTime(t, func(t *testing.T, plain *cluster) { test(t, startWithKeptTopic(plain)) })
+	virtual.Always(t, func(t *testing.T) { test(t, startWithKeptTopic(newCluster(t))) })
 }
 
 func startWithKeptTopic(plain *cluster) undeleteCluster {
 	c := undeleteCluster{&tieredCluster{cluster: plain}}
-	c.settings = []string{
+	c.addSettings(
 		"auto.leader.rebalance.enable", "false", "transaction.state.log.num.partitions", "1",
 		"offsets.topic.num.partitions", "1", "share.coordinator.state.topic.num.partitions", "1",
-	}
+	)
 	c.start(0, 1, 2)
 	c.keepDeleted()
 	c.createOn("t", []int32{1, 2, 3}, "max.message.bytes", "5000")
@@ -222,7 +223,8 @@ func TestUndeleteIgnoresACopyThatWasBehind(t *testing.T) {
 
 func TestShortDiskErasesOldestDeletedTopic(t *testing.T) {
 	t.Parallel()
-	inVirtualTime(t, func(t *testing.T, plain *cluster) {
+	virtual.Always(t, func(t *testing.T) {
+		plain := newCluster(t)
 		plain.NoReserve = false
 		c := startWithKeptTopic(plain)
 		c.createOn("big", []int32{1})
@@ -265,15 +267,15 @@ func TestUndeleteWithoutAnyCopy(t *testing.T) {
 
 func TestUndeleteWithAWipedBroker(t *testing.T) {
 	withKeptTopic(t, func(t *testing.T, c undeleteCluster) {
-		broker := c.add(4, config.Roles{Broker: true})
+		broker := c.AddNode(4, config.Roles{Broker: true})
 		broker.FS = vfs.NewMem()
-		c.startNodes(broker)
+		c.StartNodes(broker)
 		c.move("t", 4, 1, 2)
 		c.leadWith(4, 1, 2)
 		c.remove("t", false)
-		c.stopNodes(broker)
+		c.StopNodes(broker)
 		broker.FS = vfs.NewMem()
-		c.startNodes(broker)
+		c.StartNodes(broker)
 		c.mustReturn(c.deleted()[0], 0, 3)
 	})
 }
@@ -485,8 +487,8 @@ func TestPurgeErasesAtOnceAndNamesBrokersThatAreDown(t *testing.T) {
 
 func TestDeletionKeepsNothingByDefault(t *testing.T) {
 	t.Parallel()
-	inVirtualTime(t, func(t *testing.T, plain *cluster) {
-		c := undeleteCluster{&tieredCluster{cluster: plain}}
+	virtual.Always(t, func(t *testing.T) {
+		c := undeleteCluster{&tieredCluster{cluster: newCluster(t)}}
 		c.start(0, 1, 2)
 		c.createOn("t", []int32{1})
 		c.write(1)

@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/internal/control/peer"
 	"github.com/moldau/moldau/internal/control/quorum"
 	"github.com/moldau/moldau/internal/kafka/ids"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -32,10 +33,10 @@ type growth struct {
 
 func newGrowth(t *testing.T) *growth {
 	g := &growth{harness: newHarness(t, "controller.quorum.voters", "")}
-	g.add(1, inproc.Combined)
-	g.add(2, inproc.Combined).Settings = g.joining()
+	g.AddNode(1, inproc.Combined)
+	g.AddNode(2, inproc.Combined).Settings = g.joining()
 	g.Nodes[0].Settings = inproc.Settings("controller.listener.enable", "true")
-	g.startNodes(g.Nodes[0])
+	g.StartNodes(g.Nodes[0])
 	return g
 }
 
@@ -49,11 +50,11 @@ func (g *growth) join(roles config.Roles, nodeIDs ...int) {
 	var nodes []*testNode
 	for _, id := range nodeIDs {
 		if id > len(g.Nodes) {
-			g.add(id, roles).Settings = g.joining()
+			g.AddNode(id, roles).Settings = g.joining()
 		}
 		nodes = append(nodes, g.Nodes[id-1])
 	}
-	g.startNodes(nodes...)
+	g.StartNodes(nodes...)
 }
 
 func (g *growth) broker(id int) *Broker {
@@ -149,48 +150,50 @@ func (g *growth) leader(via int) (id int) {
 // One node grows to three and five voters, loses its founder, and shrinks to three by removing the
 // dead node and the leader. A broker that only ever knew the founder's address keeps up.
 func TestQuorumGrowsAndShrinks(t *testing.T) {
-	t.Parallel()
-	g := newGrowth(t)
-	g.decide(1)
-	g.join(inproc.Combined, 2, 3)
-	g.decide(2) // a controller without a vote is a working broker
-	g.addVoters(2, 3)
-	g.awaitVoters(1, 1, 2, 3)
-	g.join(inproc.Combined, 4, 5)
-	g.join(config.Roles{Broker: true}, 6)
-	g.addVoters(4, 5)
-	g.awaitVoters(6, 1, 2, 3, 4, 5)
+	virtual.Parallel(t, func(t *testing.T) {
+		g := newGrowth(t)
+		g.decide(1)
+		g.join(inproc.Combined, 2, 3)
+		g.decide(2) // a controller without a vote is a working broker
+		g.addVoters(2, 3)
+		g.awaitVoters(1, 1, 2, 3)
+		g.join(inproc.Combined, 4, 5)
+		g.join(config.Roles{Broker: true}, 6)
+		g.addVoters(4, 5)
+		g.awaitVoters(6, 1, 2, 3, 4, 5)
 
-	founder := g.identity(1)
-	g.Nodes[0].Crash()
-	g.mustChange(6, quorum.Change{Voter: founder, Remove: true})
-	leader := g.leader(6)
-	g.mustChange(6, quorum.Change{Voter: g.identity(leader), Remove: true})
-	left := slices.DeleteFunc([]int{2, 3, 4, 5}, func(id int) bool { return id == leader })
-	g.awaitVoters(6, left...)
-	g.decide(leader)
+		founder := g.identity(1)
+		g.Nodes[0].Crash()
+		g.mustChange(6, quorum.Change{Voter: founder, Remove: true})
+		leader := g.leader(6)
+		g.mustChange(6, quorum.Change{Voter: g.identity(leader), Remove: true})
+		left := slices.DeleteFunc([]int{2, 3, 4, 5}, func(id int) bool { return id == leader })
+		g.awaitVoters(6, left...)
+		g.decide(leader)
 
-	g.startNodes(g.Nodes[0]) // it finds that it was removed, and is a broker again
-	g.awaitVoters(1, left...)
-	g.Nodes[left[0]-1].Crash()
-	if err := g.change(1, quorum.Change{Voter: g.identity(left[1]), Remove: true}); !errors.Is(err, kerr.InvalidRequest) {
-		t.Errorf("a removal that would lose the quorum: %v", err)
-	}
-	g.decide(6)
-	g.awaitVoters(6, left...)
+		g.StartNodes(g.Nodes[0]) // it finds that it was removed, and is a broker again
+		g.awaitVoters(1, left...)
+		g.Nodes[left[0]-1].Crash()
+		if err := g.change(1, quorum.Change{Voter: g.identity(left[1]), Remove: true}); !errors.Is(err, kerr.InvalidRequest) {
+			t.Errorf("a removal that would lose the quorum: %v", err)
+		}
+		g.decide(6)
+		g.awaitVoters(6, left...)
+	})
 }
 
 func TestVoterChangesItsAddress(t *testing.T) {
-	t.Parallel()
-	g := newGrowth(t)
-	g.join(inproc.Combined, 2, 3)
-	g.addVoters(2, 3)
-	g.stopNodes(g.Nodes[2])
-	g.Nodes[2].ControllerAddr = g.reserveAddr()
-	g.startNodes(g.Nodes[2])
-	g.awaitVoters(2, 1, 2, 3)
-	g.Nodes[0].Crash() // from now on the vote of node 3 is needed
-	g.decide(2)
+	virtual.Parallel(t, func(t *testing.T) {
+		g := newGrowth(t)
+		g.join(inproc.Combined, 2, 3)
+		g.addVoters(2, 3)
+		g.StopNodes(g.Nodes[2])
+		g.Nodes[2].ControllerAddr = g.FreeAddr()
+		g.StartNodes(g.Nodes[2])
+		g.awaitVoters(2, 1, 2, 3)
+		g.Nodes[0].Crash() // from now on the vote of node 3 is needed
+		g.decide(2)
+	})
 }
 
 func writeSecret(t *testing.T) string {
@@ -202,98 +205,101 @@ func writeSecret(t *testing.T) string {
 }
 
 func TestJoinersAreRejected(t *testing.T) {
-	t.Parallel()
-	g := newGrowth(t)
-	secret := inproc.Settings("cluster.secret.file", writeSecret(t))
-	g.stopNodes(g.Nodes[0])
-	g.Nodes[0].Settings = append(g.Nodes[0].Settings, secret...)
-	g.startNodes(g.Nodes[0])
-	joiner := g.Nodes[1]
-	reject := func(reason string, extra ...settings.Entry) {
-		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
-		defer cancel()
-		joiner.Settings = append(g.joining(), extra...)
-		if err := joiner.Start(ctx); err == nil || !strings.Contains(err.Error(), reason) {
-			t.Fatalf("%v, want %q", err, reason)
+	virtual.Parallel(t, func(t *testing.T) {
+		g := newGrowth(t)
+		secret := inproc.Settings("cluster.secret.file", writeSecret(t))
+		g.StopNodes(g.Nodes[0])
+		g.Nodes[0].Settings = append(g.Nodes[0].Settings, secret...)
+		g.StartNodes(g.Nodes[0])
+		joiner := g.Nodes[1]
+		reject := func(reason string, extra ...settings.Entry) {
+			t.Helper()
+			ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
+			defer cancel()
+			joiner.Settings = append(g.joining(), extra...)
+			if err := joiner.Start(ctx); err == nil || !strings.Contains(err.Error(), reason) {
+				t.Fatalf("%v, want %q", err, reason)
+			}
 		}
-	}
-	reject("the cluster secrets differ")
-	reject("the cluster secrets differ", inproc.Settings("cluster.secret.file", writeSecret(t))...)
+		reject("the cluster secrets differ")
+		reject("the cluster secrets differ", inproc.Settings("cluster.secret.file", writeSecret(t))...)
 
-	joiner.Settings = nil // it becomes a cluster of its own
-	g.startNodes(joiner)
-	own := g.broker(2).store.ClusterID()
-	g.stopNodes(joiner)
-	reject("cannot become part of another one", secret...)
-	joiner.Roles = config.Roles{Broker: true}
-	reject("cluster id mismatch", secret...)
+		joiner.Settings = nil // it becomes a cluster of its own
+		g.StartNodes(joiner)
+		own := g.broker(2).store.ClusterID()
+		g.StopNodes(joiner)
+		reject("cannot become part of another one", secret...)
+		joiner.Roles = config.Roles{Broker: true}
+		reject("cluster id mismatch", secret...)
 
-	joiner.Roles, joiner.Settings = inproc.Combined, nil
-	if g.startNodes(joiner); g.broker(2).store.ClusterID() != own {
-		t.Error("the rejected node has lost its own cluster")
-	}
-	if d, err := g.broker(1).quorum.Describe(t.Context()); err != nil || len(d.Voters) != 1 || len(d.Observers) != 0 {
-		t.Errorf("%+v, %v", d, err)
-	}
+		joiner.Roles, joiner.Settings = inproc.Combined, nil
+		if g.StartNodes(joiner); g.broker(2).store.ClusterID() != own {
+			t.Error("the rejected node has lost its own cluster")
+		}
+		if d, err := g.broker(1).quorum.Describe(t.Context()); err != nil || len(d.Voters) != 1 || len(d.Observers) != 0 {
+			t.Errorf("%+v, %v", d, err)
+		}
+	})
 }
 
 func TestLostQuorumIsRecovered(t *testing.T) {
-	t.Parallel()
-	g := newGrowth(t)
-	g.join(inproc.Combined, 2, 3)
-	g.addVoters(2, 3)
-	g.decide(3)
-	survivor := g.Nodes[2]
-	recoverQuorum := func(answer error) error {
-		b, err := survivor.NewBroker()
-		if err != nil {
+	virtual.Parallel(t, func(t *testing.T) {
+		g := newGrowth(t)
+		g.join(inproc.Combined, 2, 3)
+		g.addVoters(2, 3)
+		g.decide(3)
+		survivor := g.Nodes[2]
+		recoverQuorum := func(answer error) error {
+			b, err := survivor.NewBroker()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return RecoverQuorum(t.Context(), b.cfg, b.deps, func(s Survivor) error {
+				if !slices.Equal(s.Voters, []ids.NodeID{1, 2, 3}) || s.ClusterID == "" || s.LogEnd < 10 || s.LastWrite.IsZero() {
+					t.Errorf("%+v", s)
+				}
+				return answer
+			})
+		}
+		survivor.Crash()
+		if err := recoverQuorum(nil); err == nil || !strings.Contains(err.Error(), "the quorum is not lost") {
 			t.Fatal(err)
 		}
-		return RecoverQuorum(t.Context(), b.cfg, b.deps, func(s Survivor) error {
-			if !slices.Equal(s.Voters, []ids.NodeID{1, 2, 3}) || s.ClusterID == "" || s.LogEnd < 10 || s.LastWrite.IsZero() {
-				t.Errorf("%+v", s)
-			}
-			return answer
-		})
-	}
-	survivor.Crash()
-	if err := recoverQuorum(nil); err == nil || !strings.Contains(err.Error(), "the quorum is not lost") {
-		t.Fatal(err)
-	}
-	g.Nodes[0].Crash()
-	g.Nodes[1].Crash()
-	declined := errors.New("declined")
-	if err := recoverQuorum(declined); !errors.Is(err, declined) {
-		t.Fatal(err)
-	}
-	if err := recoverQuorum(nil); err != nil {
-		t.Fatal(err)
-	}
-	g.startNodes(survivor)
-	if b, _ := survivor.Broker(); !b.current.Load().RollbackUnconfirmed {
-		t.Error("retention and compaction run by the recovered configs")
-	}
-	g.awaitVoters(3, 3)
-	g.decide(3)
-	g.add(4, inproc.Combined).Settings = inproc.Settings("controller.quorum.join", survivor.ControllerAddr)
-	g.startNodes(g.Nodes[3])
-	g.addVoters(4)
-	g.awaitVoters(4, 3, 4)
-	g.decide(4)
+		g.Nodes[0].Crash()
+		g.Nodes[1].Crash()
+		declined := errors.New("declined")
+		if err := recoverQuorum(declined); !errors.Is(err, declined) {
+			t.Fatal(err)
+		}
+		if err := recoverQuorum(nil); err != nil {
+			t.Fatal(err)
+		}
+		g.StartNodes(survivor)
+		if b, _ := survivor.Broker(); !b.current.Load().RollbackUnconfirmed {
+			t.Error("retention and compaction run by the recovered configs")
+		}
+		g.awaitVoters(3, 3)
+		g.decide(3)
+		g.AddNode(4, inproc.Combined).Settings = inproc.Settings("controller.quorum.join", survivor.ControllerAddr)
+		g.StartNodes(g.Nodes[3])
+		g.addVoters(4)
+		g.awaitVoters(4, 3, 4)
+		g.decide(4)
+	})
 }
 
 // A configuration of a single node that names a controller listener opens no port for it unless it is told to.
 func TestSingleNodeKeepsItsControllerListenerClosed(t *testing.T) {
-	t.Parallel()
-	g := newGrowth(t)
-	g.stopNodes(g.Nodes[0])
-	g.Nodes[0].Settings = nil
-	g.startNodes(g.Nodes[0])
-	if b := g.broker(1); len(b.controllerRole.listeners) != 0 || len(b.cfg.ControllerListeners) != 1 {
-		t.Errorf("%d of %d controller listeners are open", len(b.controllerRole.listeners), len(b.cfg.ControllerListeners))
-	}
-	if err := g.change(1, quorum.Change{Voter: quorum.Identity{Node: 2, Directory: ids.NewUUID()}}); !errors.Is(err, kerr.InvalidRequest) {
-		t.Error(err)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		g := newGrowth(t)
+		g.StopNodes(g.Nodes[0])
+		g.Nodes[0].Settings = nil
+		g.StartNodes(g.Nodes[0])
+		if b := g.broker(1); len(b.controllerRole.listeners) != 0 || len(b.cfg.ControllerListeners) != 1 {
+			t.Errorf("%d of %d controller listeners are open", len(b.controllerRole.listeners), len(b.cfg.ControllerListeners))
+		}
+		if err := g.change(1, quorum.Change{Voter: quorum.Identity{Node: 2, Directory: ids.NewUUID()}}); !errors.Is(err, kerr.InvalidRequest) {
+			t.Error(err)
+		}
+	})
 }
