@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/broker/link/pair"
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/client/kclient"
 )
 
@@ -28,10 +28,10 @@ type loops struct {
 	running sync.WaitGroup
 
 	mu struct {
-		pair.Turn // held while the goroutines end, so a round must not take it
-		enabled   bool
-		holds     int
-		cancel    context.CancelFunc // nil unless they run
+		chanlock.Mutex // held while the goroutines end, so a round must not take it
+		enabled        bool
+		holds          int
+		cancel         context.CancelFunc // nil unless they run
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/link/pair"
 	"github.com/moldau/moldau/internal/broker/partition"
@@ -53,7 +54,7 @@ type Service struct {
 
 	recommits chan struct{} // has a token for each inquiry of Recommit
 
-	reconciling pair.Turn // held while runners are started and stopped
+	reconciling chanlock.Mutex // held while runners are started and stopped
 	mu          struct {
 		sync.Mutex
 		runners map[string]*runner // replaced, never changed

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/broker/link/pair"
 	"github.com/moldau/moldau/internal/control/metadata"
@@ -24,7 +25,7 @@ const (
 type Follower struct {
 	pair       *pair.Pair
 	principals *linkapi.Matcher
-	changing   pair.Turn // held from reading the source until the rules are committed
+	changing   chanlock.Mutex // held from reading the source until the rules are committed
 }
 
 // New returns the follower of a link.

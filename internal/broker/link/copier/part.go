@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/moldau/moldau/internal/broker/link/pair"
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/broker/partition"
 	"github.com/moldau/moldau/internal/control/metadata"
 	"github.com/moldau/moldau/internal/kafka/ids"
@@ -34,7 +34,7 @@ type part struct {
 
 	// work is held by a lane while it prepares a fetch or applies a response.
 	work struct {
-		pair.Turn
+		chanlock.Mutex
 		route route
 		// generation changes with whatever makes the response to an earlier fetch useless.
 		generation int64
