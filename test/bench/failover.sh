@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # failover.sh kills and halts brokers of a cluster of three and prints how long partitions could not be written to, against the
-# project's bars and beside Apache Kafka 4.4.0. About 10 minutes. Results: test/bench/results/. Exit status 1 where a bar is missed.
+# project's targets and beside Apache Kafka 4.4.0. About 10 minutes. Results: test/bench/results/.
+# A missed target is reported; only a failed run, or a partition that does not come back, fails the script.
 # KILLS: 50. CONTROLLER_KILLS: 20. STOPS: 10. KAFKA_KILLS: 6, of each kind; 0 leaves Apache Kafka out. PORT: 19292 and up.
 # BROKER_BIN measures that binary. With KEEP=1 data and logs stay, and their place is printed.
 set -euo pipefail

@@ -81,7 +81,10 @@ func runReady(args []string) error {
 // addWeight adds what the processes hold at this moment.
 func addWeight(r *measure.Result, pids []int) {
 	w := measure.Hold(pids)
-	r.Extra["rss_mb"], r.Extra["threads"], r.Extra["open_files"] = measure.Round(float64(w.RSS)/1e6), w.Threads, w.Files
+	r.Extra["rss_mb"] = measure.Round(float64(w.RSS) / 1e6)
+	r.Extra["own_mb"] = measure.Round(float64(w.Own) / 1e6)
+	r.Extra["threads"] = w.Threads
+	r.Extra["open_files"] = w.Files
 }
 
 // askVersions sends one ApiVersions request on a new connection and awaits its answer.

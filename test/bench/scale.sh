@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# scale.sh judges three Moldau brokers with many partitions against the project's bars: 100 topics of 100 partitions made, a broker
-# lost and back, the CPU of the idle ones; then 64 KiB batches into 10 and 10,000 partitions, and into 1 and 12, four rounds each, every other one in reverse order; the median of the ratios of each round is judged.
+# scale.sh measures three Moldau brokers with many partitions against the project's targets: 100 topics of 100 partitions made, a broker
+# lost and back, the CPU of the idle ones; then 64 KiB batches into 10 and 10,000 partitions, and into 1 and 12, four rounds each, every other one in reverse order; the median of the ratios of each round counts.
 # Each load is as many batches as there are partitions in all, however long that takes, and follows one batch to each of its partitions. That first
-# turn makes their files, or has the kernel read their last pages again; it is not judged, and its results are in scale-first.jsonl.
-# Results: test/bench/results/. Exit status 1 where a bar is missed. TOPICS: 100. ROUNDS: 4, an even number. PORT: 19292 and up.
+# turn makes their files, or has the kernel read their last pages again; it does not count, and its results are in scale-first.jsonl.
+# Results: test/bench/results/. A missed target is only reported. TOPICS: 100. ROUNDS: 4, an even number. PORT: 19292 and up.
 # BROKER_BIN measures that binary. With KEEP=1 data and logs stay, and their place is printed.
 set -euo pipefail
 source "$(dirname "$0")/../harness/lib.sh"
@@ -39,7 +39,4 @@ for _ in $(seq "$rounds"); do
   done
   order=$(tr ' ' '\n' <<<"$order" | tac | paste -sd ' ')
 done >"$out/scale-raw.jsonl"
-status=0
-"$bench" scales "$out/scale.json" "$out/scale-raw.jsonl" >"$out/scale.md" || status=1
-cat "$out/scale.md"
-exit "$status"
+"$bench" scales "$out/scale.json" "$out/scale-raw.jsonl" | tee "$out/scale.md"

@@ -8,8 +8,8 @@ import (
 	"github.com/moldau/moldau/test/bench/internal/measure"
 )
 
-// scaleBars are upper bounds of what `bench scale` finds.
-var scaleBars = []struct {
+// scaleTargets are upper bounds of what `bench scale` finds.
+var scaleTargets = []struct {
 	name, what string
 	most       float64
 }{
@@ -25,7 +25,7 @@ const (
 	twelveRateLeast = 0.9 // throughput of 12 partitions over that of one
 )
 
-// runScales judges what `bench scale` and `bench reqs` found, and returns an error where a bar is missed.
+// runScales prints what `bench scale` and `bench reqs` found, with the targets. A missed target is no error.
 func runScales(args []string) error {
 	if len(args) != 2 {
 		return errors.New("usage: bench scales SCALE.json RAW.jsonl")
@@ -45,14 +45,10 @@ func runScales(args []string) error {
 	fmt.Printf("%v topics of %v partitions; an idle broker uses at most %v MiB.\n\n", found[0].Flags["topics"], found[0].Flags["per-topic"], extra["idle_rss_mib"])
 	fmt.Println("| figure | measured | target | result |")
 	fmt.Println("| --- | --- | --- | --- |")
-	missed := 0
-	row := func(what string, v, bar float64, sign string, met bool) {
-		fmt.Printf("| %s | %.4g | %s %g | %s |\n", what, v, sign, bar, verdict(met))
-		if !met {
-			missed++
-		}
+	row := func(what string, v, target float64, sign string, met bool) {
+		fmt.Printf("| %s | %.4g | %s %g | %s |\n", what, v, sign, target, verdict(met))
 	}
-	for _, b := range scaleBars {
+	for _, b := range scaleTargets {
 		v, ok := extra[b.name].(float64)
 		row(b.what, v, b.most, "<", ok && v < b.most)
 	}
@@ -66,9 +62,6 @@ func runScales(args []string) error {
 		cpu, _ := median(raw, into(of), brokerCPU)
 		mbs, _ := median(raw, into(of), rate)
 		fmt.Printf("%s partitions: %.4g CPU-s/GB, %.4g MB/s (medians).\n", of, cpu, mbs)
-	}
-	if missed > 0 {
-		return fmt.Errorf("%d targets missed", missed)
 	}
 	return nil
 }

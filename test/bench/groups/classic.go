@@ -54,7 +54,8 @@ func classics() error {
 	case <-time.After(2 * time.Minute):
 		return fmt.Errorf("the group does not settle: %v", all.synced)
 	}
-	return at.report(fmt.Sprintf("%d members of the classic protocol settled", *count))
+	at.report(fmt.Sprintf("%d members of the classic protocol settled", *count))
+	return nil
 }
 
 func classicMember(c *conn, all *generations, stop <-chan struct{}) error {

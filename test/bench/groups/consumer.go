@@ -175,9 +175,7 @@ func consumers() error {
 	if err := settled(all, failed); err != nil {
 		return err
 	}
-	if err := at.report(fmt.Sprintf("%d members of the consumer protocol settled, %d partitions", *count, *parts)); err != nil {
-		return err
-	}
+	at.report(fmt.Sprintf("%d members of the consumer protocol settled, %d partitions", *count, *parts))
 	all.Lock()
 	before, reads := all.moves, maps.Clone(all.readers)
 	all.Unlock()
@@ -198,7 +196,8 @@ func consumers() error {
 	if err != nil {
 		return err
 	}
-	return at.report(fmt.Sprintf("ten more, for whom %d partitions moved and %d were read without a break", moved, kept))
+	at.report(fmt.Sprintf("ten more, for whom %d partitions moved and %d were read without a break", moved, kept))
+	return nil
 }
 
 // settled waits until the group is stable and every partition is read, each by one member.
@@ -276,5 +275,6 @@ func manyGroups() error {
 			return err
 		}
 	}
-	return at.report(fmt.Sprintf("%d groups of a member of the consumer protocol each", *count))
+	at.report(fmt.Sprintf("%d groups of a member of the consumer protocol each", *count))
+	return nil
 }

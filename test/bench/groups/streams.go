@@ -56,7 +56,8 @@ func (a *application) measure(what string, members int, change func()) error {
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
-	return c.report(what)
+	c.report(what)
+	return nil
 }
 
 // isSettled reports whether all tasks run, no member is more than one short of its share, and none warms up.

@@ -101,6 +101,7 @@ func peakRSS(pids []int) float64 {
 // A Weight is what processes hold at one moment.
 type Weight struct {
 	RSS     int64 // bytes
+	Own     int64 // bytes of RSS that are not pages of mapped files
 	Threads int64
 	Files   int
 }
@@ -110,6 +111,7 @@ func Hold(pids []int) Weight {
 	w := Weight{Files: openFiles(pids)}
 	for _, pid := range pids {
 		w.RSS += procField(pid, "status", "VmRSS:") * 1024
+		w.Own += (procField(pid, "status", "RssAnon:") + procField(pid, "status", "RssShmem:")) * 1024
 		w.Threads += procField(pid, "status", "Threads:")
 	}
 	return w
