@@ -111,6 +111,7 @@ func summary(done map[resultKey]result, commit string, first uint64, count int) 
 			well++
 		} else {
 			fmt.Println(r)
+			fmt.Printf("repeat: make suite NAME=fault-random SEED=%d SCHEDULES=1 RESULTS=$(mktemp -d)\n", seed)
 			status = 1
 		}
 	}

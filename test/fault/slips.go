@@ -24,7 +24,8 @@ func (s *stage) playSlips(ctx context.Context, first uint64, count int, only str
 		dir := filepath.Join(s.dir, fmt.Sprint("seed", seed))
 		outcome, err := s.playSeed(ctx, seed, names, dir)
 		if err != nil {
-			return fmt.Errorf("seed %d: %w; in %s after %q; the data and the logs are in %s", seed, err, outcome.Layout, outcome.Slips, dir)
+			return fmt.Errorf("seed %d: %w; in %s after %q; the data and the logs are in %s\nrepeat: make suite NAME=fault-slips SEED=%[1]d N=1 SLIPS=%[6]q",
+				seed, err, outcome.Layout, outcome.Slips, dir, only)
 		}
 		fmt.Printf("ok     seed %d, %v\n", seed, outcome)
 		if err := os.RemoveAll(dir); err != nil {

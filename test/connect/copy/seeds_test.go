@@ -85,7 +85,7 @@ func summarize(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 		text, err := os.ReadFile(resultFile(seed))
 		if errors.Is(err, os.ErrNotExist) {
-			text, err = []byte("failed replay it with SEED="+fmt.Sprint(seed)), nil
+			text, err = fmt.Appendf(nil, "failed \nrepeat: make suite NAME=connectors-seeds SOURCE=%s SEED=%d", *sourceProduct, seed), nil
 		}
 		check(t, err)
 		outcome, cause, _ := strings.Cut(string(text), " ")
