@@ -12,6 +12,9 @@
 // The seed decides everything, but for raft's own randomness, which is crypto/rand's: a test has
 // testing/cryptotest seed that too. A seed that fails fails again.
 //
+// After every event, no committed entry may be lost, each term has one leader, and all nodes build the
+// same metadata. Bit rot is not simulated.
+//
 // Goroutines: none, but those of the logs' group commits, which run while their member waits for
 // them. Locks: none.
 package cluster

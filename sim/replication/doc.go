@@ -11,5 +11,7 @@
 //
 // The seed decides everything. A seed that fails fails again.
 //
+// The quorum is only a model. Compaction, transactions and disks that fail while a broker runs are not simulated.
+//
 // Goroutines: none. Locks: none.
 package replication

@@ -63,7 +63,7 @@ func compatibilityPage(t *testing.T) []byte {
 	}
 	fmt.Fprintf(&b, "\nIn total: %d APIs in %d versions.\n\n", len(APIs()), pairs)
 	b.WriteString("## Responses that differ\n\n" +
-		"`make oracle` sends every version of every API to Moldau and to Apache Kafka 4.4.0 and compares the responses. It\n" +
+		"`make suite NAME=oracle` sends every version of every API to Moldau and to Apache Kafka 4.4.0 and compares the responses. It\n" +
 		"allows only the differences below. The [design decisions](../develop/adr/README.md) (ADRs) give the reasons.\n\n" +
 		"| difference | APIs |\n| --- | --- |\n")
 	for _, d := range oracleDifferences(t) {

@@ -105,7 +105,7 @@ transactions_section() {
 
 Each client commits a transaction, aborts one and commits another, over three partitions of one broker. Its
 `read_committed` consumer must get exactly the committed records. kcat must read the same records at the same offsets,
-and with `read_uncommitted` also the aborted ones. `make conformance ONLY=transactions` runs this step alone.
+and with `read_uncommitted` also the aborted ones. `make suite NAME=conformance ONLY=transactions` runs this step alone.
 
 EOF
   transactions_table

@@ -6,6 +6,8 @@
 #   TESTS=REGEX           only these tests, as for go test -run; all of them have to pass
 #   NODES=3               three brokers instead of one, with three replicas of everything: for kgo alone
 #   KILL_EVERY=20         with three: one after the other is killed every 20 s with SIGKILL, and started again DOWN_FOR=3 seconds later
+# Not listed, on either broker: three tests of kafka-go's committed offsets panic on a nil pointer of their own. Of confluent-kafka-go,
+# TestTransactionalProducer fails because its Flush(-1) returns at once, and TestConsumerCloseForStaticMember can hang in librdkafka.
 # kafka-go's tests dial localhost:9092 whatever one says: they run in a network namespace of their own, which takes root.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

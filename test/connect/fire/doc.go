@@ -9,4 +9,7 @@
 //
 // The checker shares no code with the workers. For a read_committed consumer, each sequence must have
 // no gap and no repetition. A sink's file may repeat records, but must lack none.
+//
+// At the end every task must run, no transaction may be open, and the stored offsets must match the topics.
+// Each sink has one task. Network faults and disk faults are not injected.
 package main

@@ -19,7 +19,7 @@ import (
 
 func hdfsTarget(t *testing.T) target {
 	if *namenode == "" {
-		t.Skip("run with make connectors-hdfs")
+		t.Skip("run with make suite NAME=connectors-hdfs")
 	}
 	return hdfsTargetAs(t, native.ClientOptions{Addresses: []string{*namenode}, User: must(user.Current()).Username})
 }
@@ -72,7 +72,7 @@ func TestHDFSKilledWorkers(t *testing.T) {
 
 func kerberosTarget(t *testing.T) target {
 	if *kdcDir == "" {
-		t.Skip("run with make kerberos")
+		t.Skip("run with make suite NAME=kerberos")
 	}
 	keys, conf := *kdcDir+"/connect.keytab", *kdcDir+"/krb5.conf"
 	options := native.ClientOptions{

@@ -29,7 +29,7 @@ const bucket = "lake"
 // s3Client returns once the bucket takes writes.
 func s3Client(t *testing.T) *minio.Client {
 	if *s3URL == "" {
-		t.Skip("run with make connectors-s3")
+		t.Skip("run with make suite NAME=connectors-s3")
 	}
 	keys := credentials.NewStaticV4(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), "")
 	client := must(minio.New(strings.TrimPrefix(*s3URL, "http://"), &minio.Options{Creds: keys, Region: "us-west-2"}))

@@ -33,7 +33,7 @@ type rig struct {
 
 func newRig(t *testing.T, topics ...embedded.Option) *rig {
 	if *moldau == "" || *opensearch == "" {
-		t.Skip("run with make connectors-search")
+		t.Skip("run with make suite NAME=connectors-search")
 	}
 	r := &rig{T: t, broker: embedded.Start(t, topics...)}
 	var err error

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The code on the transactions page must be an excerpt of the programs that `make frameworks` runs.
+// The code on the transactions page must be an excerpt of the programs that `make suite NAME=frameworks` runs.
 func TestTransactionsPageQuotesTheExamples(t *testing.T) {
 	programs := map[string]string{
 		"go":     "examples/transactions/go/main.go",

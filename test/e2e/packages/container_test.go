@@ -47,7 +47,7 @@ type container struct {
 // newContainer returns a container of the image, with the Dockerfile's user and command.
 func newContainer(t *testing.T, name, ip string) *container {
 	if *built == "" || *busybox == "" {
-		t.Fatal("these tests need a private network namespace and a release archive; run make packages")
+		t.Fatal("these tests need a private network namespace and a release archive; run make suite NAME=packages")
 	}
 	c := &container{t: t, name: name, ip: ip, root: filepath.Join(t.TempDir(), "root")}
 	c.env = []string{"PATH=/usr/local/bin:/bin"}

@@ -1,5 +1,5 @@
 // Package packages tests the container image, the Compose files and the Helm chart without a
-// container engine. Run it with make packages.
+// container engine. Run it with make suite NAME=packages.
 //
 // It carries out the last stage of the Dockerfile in a directory, with BusyBox in place of Alpine.
 // Each container is a process in a chroot of a copy, with the user, command, variables and files

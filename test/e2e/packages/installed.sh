@@ -3,7 +3,7 @@
 # it in private network and mount namespaces.
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
-[ "$(readlink /proc/self/ns/mnt)" != "$(readlink "/proc/$PPID/ns/mnt")" ] || die "it needs its own mount namespace; run make packages"
+[ "$(readlink /proc/self/ns/mnt)" != "$(readlink "/proc/$PPID/ns/mnt")" ] || die "it needs its own mount namespace; run make suite NAME=packages"
 cd "$work"
 
 serve() { # COMMAND...

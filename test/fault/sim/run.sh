@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # run.sh lets the worlds of sim/cluster and sim/replication pass: members of the metadata quorum, then brokers that replicate partitions, with everything
 # that can go wrong between and below them, judged after every event. 200 seeds take about 40 s and 15 s on two cores.
-# WORLDS=whole is clusters of whole brokers with real clients, in virtual time, judged at the end (docs/develop/testing.md).
+# WORLDS=whole is clusters of whole brokers with real clients, in virtual time, judged at the end (sim/whole/README.md).
 # WORLDS=slips is the same brokers under an operator who makes mistakes; SLIPS="wipe unmount" selects some.
 # WORLDS=tiered is the same brokers with tiered topics and a faulty bucket.
 # WORLDS=backup is the same brokers with a backup in a faulty bucket, destroyed and restored.

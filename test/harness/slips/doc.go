@@ -17,4 +17,16 @@
 //
 // The package reaches nodes through the Kafka protocol and their disks. A run belongs to one
 // goroutine; only the promises of a producer run beside it.
+//
+// The slips have these names:
+//
+//   - restore: a broker or a voter, or one of its directories, comes back from an old copy.
+//   - restore-metadata: all dedicated controllers come back from old copies.
+//   - wipe: a node starts with one or all of its directories empty.
+//   - unmount: the same, but the directories are back at the next start.
+//   - away: a broker misses a tombstone and an abort marker for longer than delete.retention.ms.
+//   - recover-quorum: two of three voters are lost with their disks.
+//
+// Writes come between the operator's steps, not during a move. Consumer groups, share groups and
+// single-node clusters are not covered.
 package slips

@@ -32,7 +32,7 @@ var allSlips = []slip{
 func (o *operator) drawSlips() ([]slip, error) {
 	for _, name := range o.Only {
 		if !slices.ContainsFunc(allSlips, func(s slip) bool { return s.name == name }) {
-			return nil, fmt.Errorf("there is no slip %q; docs/develop/testing.md lists them", name)
+			return nil, fmt.Errorf("there is no slip %q; test/harness/slips/doc.go lists them", name)
 		}
 	}
 	possible := slices.DeleteFunc(slices.Clone(allSlips), func(s slip) bool {

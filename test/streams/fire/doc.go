@@ -11,4 +11,8 @@
 // directory. The results must be right, and no process may grow past the budget.
 //
 // The other subcommands are the applications that these two start.
+//
+// The faults fail the test if a total goes backwards or repeats, a pair of the join appears twice, a task
+// falls 90 s behind, or an instance exits by itself. Two brokers and one instance always stay up. Paused
+// processes, network faults and disk faults are not injected.
 package main

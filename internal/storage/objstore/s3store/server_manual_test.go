@@ -21,7 +21,7 @@ var serverURL = flag.String("s3", "", "the URL of the SeaweedFS server that test
 // serverConfig returns once the bucket takes writes. The config has a new prefix.
 func serverConfig(t *testing.T) Config {
 	if *serverURL == "" {
-		t.Skip("run with make stores-s3")
+		t.Skip("run with make suite NAME=stores-s3")
 	}
 	c := Config{Bucket: "lake", Prefix: "кластер 1+a/" + rand.Text(), Endpoint: *serverURL, PathStyle: true, AccessKey: "moldau", SecretKey: "moldau-secret"}
 	options := &minio.Options{Creds: credentials.NewStaticV4(c.AccessKey, c.SecretKey, ""), Region: "us-west-2"}

@@ -14,4 +14,8 @@
 //	fire run FLAGS        runs the test
 //	fire check DIRECTORY  checks the journals of a run again
 //	fire worker FLAGS     is one worker
+//
+// Every record must end accepted, rejected or dead-lettered. None may be delivered after its acceptance was
+// confirmed, before the previous one of its key is finished, or before its backoff or delay has passed. An
+// anomaly that lies within one fetch goes unseen. Network faults and disk faults are not injected.
 package main
