@@ -23,7 +23,8 @@ import (
 )
 
 // The invocations run in order in one directory. Their exit statuses are held, and the fields and
-// types of what those with "-o json" print. A line may end in "< INPUT". Never edit a released line.
+// types of what those with "-o json" print. A line may end in "< INPUT", or in "~ REGEXP" to be repeated
+// until its output matches. $NAME is a variable of the session. Never edit a released line.
 const (
 	withBroker = `
 topic create orders -p 2 -r 1 -o json
@@ -96,12 +97,13 @@ type session struct {
 	dir     string
 	address string
 	urls    map[string]string // of the HTTP services, by name
+	vars    map[string]string // of the invocations
 }
 
 func newSession(t *testing.T, f facts) *session {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
-	s := &session{t: t, ctx: ctx, facts: f, dir: t.TempDir(), urls: map[string]string{}}
+	s := &session{t: t, ctx: ctx, facts: f, dir: t.TempDir(), urls: map[string]string{}, vars: map[string]string{}}
 	s.address = "127.0.0.1:" + s.freePort()
 	return s
 }
@@ -158,9 +160,9 @@ func (s *session) command(args ...string) *exec.Cmd {
 }
 
 // startServer starts a node and waits for the log line that scripts wait for.
-func (s *session) startServer() (stop func()) {
+func (s *session) startServer(flags ...string) (stop func()) {
 	s.write("server.properties", "node.id=1\nlog.dirs=data\nlisteners=PLAINTEXT://"+s.address)
-	cmd := s.command("server", "-c", "server.properties")
+	cmd := s.command(append([]string{"server", "-c", "server.properties"}, flags...)...)
 	log, err := cmd.StderrPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -209,23 +211,43 @@ func (s *session) describeAPIVersions() {
 
 func (s *session) invokeAll(lines string) {
 	for line := range strings.SplitSeq(strings.TrimSpace(lines), "\n") {
-		args, input, _ := strings.Cut(line, " < ")
-		cmd := s.command(strings.Fields(args)...)
-		var stderr bytes.Buffer
-		cmd.Stdin, cmd.Stderr = strings.NewReader(input+"\n"), &stderr
-		stdout, err := cmd.Output()
-		if err != nil {
-			s.t.Logf("moldau %s: %v: %s", line, err, bytes.TrimSpace(stderr.Bytes()))
-		}
-		s.facts.add("run "+line, fmt.Sprint("exit=", cmd.ProcessState.ExitCode()))
-		for values := json.NewDecoder(bytes.NewReader(stdout)); strings.HasSuffix(args, "-o json") && values.More(); {
-			var value any
-			if err := values.Decode(&value); err != nil {
-				s.t.Fatalf("moldau %s printed invalid JSON: %v\n%s", line, err, stdout)
-			}
-			s.facts.add("run "+line, jsonShape("$", value)...)
-		}
+		s.invoke(line)
 	}
+}
+
+// invoke adds the facts of one line, and returns what it has printed.
+func (s *session) invoke(line string) (stdout []byte) {
+	invocation, awaited, _ := strings.Cut(line, " ~ ")
+	args, input, _ := strings.Cut(invocation, " < ")
+	var status int
+	s.await(line, func() bool {
+		stdout, status = s.run(args, input)
+		return regexp.MustCompile(awaited).Match(stdout)
+	})
+	s.facts.add("run "+line, fmt.Sprint("exit=", status))
+	for values := json.NewDecoder(bytes.NewReader(stdout)); strings.HasSuffix(args, "-o json") && values.More(); {
+		var value any
+		if err := values.Decode(&value); err != nil {
+			s.t.Fatalf("moldau %s printed invalid JSON: %v\n%s", line, err, stdout)
+		}
+		s.facts.add("run "+line, jsonShape("$", value)...)
+	}
+	return stdout
+}
+
+func (s *session) run(args, input string) (stdout []byte, status int) {
+	words := strings.Fields(args)
+	for i, word := range words {
+		words[i] = os.Expand(word, func(name string) string { return s.vars[name] })
+	}
+	cmd := s.command(words...)
+	var stderr bytes.Buffer
+	cmd.Stdin, cmd.Stderr = strings.NewReader(input+"\n"), &stderr
+	stdout, err := cmd.Output()
+	if err != nil {
+		s.t.Logf("moldau %s: %v: %s", args, err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return stdout, cmd.ProcessState.ExitCode()
 }
 
 // jsonShape returns the path and type of a value and of everything in it.

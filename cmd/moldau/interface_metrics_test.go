@@ -34,13 +34,36 @@ func describeNodeMetrics(t *testing.T, f facts) {
 	}
 }
 
-var metricConstructor = regexp.MustCompile(`(?s)prometheus\.New(Counter|Gauge|Histogram|Summary)\w*\(prometheus\.\w+Opts\{\s*Name:\s*"(moldau_\w+)".*?\}(?:, \[\]string\{(.*?)\})?`)
+var workerMetricRow = regexp.MustCompile("(?m)^\\| `(moldau_connect_\\w+)\\{(.*?)\\}` \\|")
+
+// describeWorkerMetrics reads the table that a test of internal/cli keeps equal to the worker's list.
+// A scrape would lack the metrics of snapshots.
+func describeWorkerMetrics(t *testing.T, f facts) {
+	page, err := os.ReadFile("../../docs/reference/connect.md")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a release from before Connect has none
+		t.Fatal(err)
+	}
+	for _, row := range workerMetricRow.FindAllStringSubmatch(string(page), -1) {
+		for _, label := range word.FindAllString(row[2], -1) {
+			f.add("metric "+row[1], "label="+label)
+		}
+	}
+}
+
+var (
+	metricConstructor = regexp.MustCompile(`(?s)\.New(Counter|Gauge|Histogram|Summary)\w*\(prometheus\.\w+Opts\{\s*Name:\s*"(moldau_\w+)".*?\}(?:, \[\]string\{(.*?)\})?`)
+	// counterCall matches counter(NAME, HELP, LABEL...).
+	counterCall = regexp.MustCompile(`\bcounter\("(moldau_\w+)", "[^"]*"([^)]*)\)`)
+)
 
 // describeConnectorMetrics reads the source, because these connectors start only beside their servers.
 func describeConnectorMetrics(t *testing.T, f facts) {
 	eachSourceFile(t, "connect", func(text string) {
 		for _, m := range metricConstructor.FindAllStringSubmatch(text, -1) {
 			f.addMetric(m[2], strings.ToLower(m[1]), word.FindAllString(m[3], -1))
+		}
+		for _, m := range counterCall.FindAllStringSubmatch(text, -1) {
+			f.addMetric(m[1], "counter", word.FindAllString(m[2], -1))
 		}
 	})
 }

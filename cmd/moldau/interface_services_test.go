@@ -141,7 +141,10 @@ func describeServices(t *testing.T, f facts) {
 	s.write("lines.txt", "one\n")
 	s.write("job.avsc", `{"type":"record","name":"Job","fields":[]}`)
 	s.write("server.properties", "node.id=1\nlog.dirs=data")
-	defer s.startDev()()
+	defer s.startDev(overrides(
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"allow.everyone.if.no.acl.found=true",
+	)...)()
 	s.requestAll(serviceRequests)
 	describeOpenAPI(t, f, "connect route", s.get("connect", "/openapi.json"))
 	s.invokeAll(withServices)
@@ -155,9 +158,8 @@ func describeServices(t *testing.T, f facts) {
 // clusterProbes get the session of describeServices. They are in files that not every release compiles.
 var clusterProbes []func(*session)
 
-func (s *session) startDev() (stop func()) {
+func (s *session) startDev(flags ...string) (stop func()) {
 	args := []string{"dev", "--data", "dev", "--port", strings.TrimPrefix(s.address, "127.0.0.1:"),
-		"--override", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--override", "allow.everyone.if.no.acl.found=true",
 		"--override", "group.initial.rebalance.delay.ms=0", "--override", "group.share.min.heartbeat.interval.ms=100",
 		"--override", "group.share.heartbeat.interval.ms=100"}
 	for service, flag := range map[string]string{"node": "--http-port", "registry": "--registry-port", "connect": "--connect-port"} {
@@ -165,7 +167,7 @@ func (s *session) startDev() (stop func()) {
 		s.urls[service] = "http://127.0.0.1:" + port
 		args = append(args, flag, port)
 	}
-	cmd := s.command(args...)
+	cmd := s.command(append(args, flags...)...)
 	cmd.Stderr = s.t.Output()
 	if err := cmd.Start(); err != nil {
 		s.t.Fatal(err)

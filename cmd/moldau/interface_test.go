@@ -81,12 +81,14 @@ func describeInterface(t *testing.T, released facts) facts {
 	describeJSONTags(t, f)
 	describeHTTPAPI(t, f)
 	describeServices(t, f)
+	describeStorageAndLinks(t, f)
 	describeNodeMetrics(t, f)
+	describeWorkerMetrics(t, f)
 	describeConnectorMetrics(t, f)
 	return f
 }
 
-func TestReleasedInterface(t *testing.T) {
+func TestRealReleasedInterface(t *testing.T) {
 	if *recordInterface != "" {
 		if err := os.WriteFile(*recordInterface, []byte(describeInterface(t, nil).String()), 0o644); err != nil {
 			t.Fatal(err)

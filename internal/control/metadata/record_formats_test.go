@@ -14,7 +14,7 @@ type formatKey struct {
 
 // releasedVersion is the highest level of VersionFeature in any release, and releasedLevels are
 // the records that releases can read. Both grow when a release is made, and at no other time.
-const releasedVersion = 6
+const releasedVersion = 7
 
 var releasedLevels = map[formatKey]int16{
 	{1, 0}: 1, {2, 0}: 1, {3, 0}: 1, {4, 0}: 1, {5, 0}: 1, {6, 0}: 1, {7, 0}: 1, {8, 0}: 1, {9, 0}: 1, {10, 0}: 1,
@@ -22,6 +22,8 @@ var releasedLevels = map[formatKey]int16{
 	{3, 2}: 3, {11, 1}: 3,
 	{6, 2}: 5, {7, 2}: 5, {12, 0}: 5,
 	{13, 0}: 6, {14, 0}: 6, {15, 0}: 6,
+	{16, 0}: 7, {17, 0}: 7, {18, 0}: 7, {18, 1}: 7, {19, 0}: 7, {20, 0}: 7, {21, 0}: 7, {22, 0}: 7, {23, 0}: 7,
+	{24, 0}: 7, {25, 0}: 7, {26, 0}: 7, {27, 0}: 7, {28, 0}: 7, {29, 0}: 7, {30, 0}: 7, {31, 0}: 7,
 }
 
 func TestNewRecordsNeedANewLevel(t *testing.T) {
