@@ -1,6 +1,6 @@
 // Command apicheck lists the changes that break programs written against an older source tree.
 //
-//	apicheck [-tags TAGS] OLD_DIR NEW_DIR PATTERN...
+//	apicheck OLD_DIR NEW_DIR PATTERN...
 //
 // It compares the packages that match the patterns in OLD_DIR, except for internal ones and commands.
 // The exit status is 1 if one of them is gone or has an incompatible change.
@@ -20,12 +20,10 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-var tags = flag.String("tags", "", "build tags for NEW_DIR, to use packages that are already compiled")
-
 func main() {
 	flag.Parse()
 	if flag.NArg() < 3 {
-		fmt.Fprintln(os.Stderr, "usage: apicheck [-tags TAGS] OLD_DIR NEW_DIR PATTERN...")
+		fmt.Fprintln(os.Stderr, "usage: apicheck OLD_DIR NEW_DIR PATTERN...")
 		os.Exit(2)
 	}
 	if err := check(flag.Arg(0), flag.Arg(1), flag.Args()[2:]); err != nil {
@@ -35,11 +33,11 @@ func main() {
 }
 
 func check(oldDir, newDir string, patterns []string) error {
-	released, err := loadPublic(oldDir, "", patterns)
+	released, err := loadPublic(oldDir, patterns)
 	if err != nil {
 		return err
 	}
-	current, err := loadPublic(newDir, *tags, patterns)
+	current, err := loadPublic(newDir, patterns)
 	if err != nil {
 		return err
 	}
@@ -59,8 +57,8 @@ func check(oldDir, newDir string, patterns []string) error {
 }
 
 // loadPublic returns the packages that other modules can import, by path.
-func loadPublic(dir, tags string, patterns []string) (map[string]*types.Package, error) {
-	cfg := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes, BuildFlags: []string{"-tags=" + tags}}
+func loadPublic(dir string, patterns []string) (map[string]*types.Package, error) {
+	cfg := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes}
 	loaded, err := packages.Load(cfg, patterns...)
 	if err != nil {
 		return nil, err

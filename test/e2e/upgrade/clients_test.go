@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"sync"
@@ -144,4 +145,39 @@ func (c *cluster) awaitAdmin(what string, done func(context.Context, *kadm.Clien
 	client, admin := c.client()
 	defer client.Close()
 	c.await(what, func(ctx context.Context) error { return done(ctx, admin) })
+}
+
+// awaitLatest waits until the last committed record of each key has the given value.
+func (c *cluster) awaitLatest(topic string, want map[string]string) {
+	c.t.Helper()
+	c.await(topic+" has the latest value of each key", func(ctx context.Context) error {
+		records, err := c.readCommitted(ctx, topic)
+		got := map[string]string{}
+		for _, r := range records {
+			got[string(r.Key)] = string(r.Value)
+		}
+		if err == nil && !maps.Equal(got, want) {
+			err = fmt.Errorf("got %v, want %v", got, want)
+		}
+		return err
+	})
+}
+
+// commitOffset commits for the first partition of a topic, without joining the group.
+func (c *cluster) commitOffset(group, topic string, offset int64) {
+	c.t.Helper()
+	c.awaitAdmin(group+" commits", func(ctx context.Context, admin *kadm.Client) error {
+		return admin.CommitAllOffsets(ctx, group, kadm.OffsetsList{{Topic: topic, At: offset, LeaderEpoch: -1}}.Offsets())
+	})
+}
+
+func (c *cluster) awaitCommit(group, topic string, least int64) {
+	c.t.Helper()
+	c.awaitAdmin(group+" has committed", func(ctx context.Context, admin *kadm.Client) error {
+		offsets, err := admin.FetchOffsets(ctx, group)
+		if o, _ := offsets.Lookup(topic, 0); err == nil && o.At < least {
+			err = fmt.Errorf("its offset is %d, want %d", o.At, least)
+		}
+		return err
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -66,6 +67,18 @@ func newCluster(t *testing.T, size int) *cluster {
 	return c
 }
 
+// in returns the same cluster for a subtest.
+func (c *cluster) in(t *testing.T) *cluster { return &cluster{Cluster: c.Cluster, t: t, ctx: c.ctx} }
+
+// override gives all nodes further settings, from their next start on.
+func (c *cluster) override(settings ...string) {
+	for _, n := range c.Nodes {
+		for _, setting := range settings {
+			n.Args = append(n.Args, "--override", setting)
+		}
+	}
+}
+
 func (c *cluster) close() {
 	c.KillAll()
 	if err := c.Sound(); err != nil {
@@ -92,13 +105,24 @@ const (
 
 func (c *cluster) extraAddress(number int) string { return fmt.Sprint("127.0.0.1:", c.Port+20+number) }
 
-// nextPort is below the ephemeral range, so that no client takes the port of a stopped node.
-var nextPort = 19000 + os.Getpid()%8*100
+// The ports of clusters are below the ephemeral range, so that no client takes that of a stopped node.
+// Each cluster has a block of its own, because a test can run several.
+const (
+	firstPort  = 19000
+	portBlock  = 60
+	portBlocks = 16
+)
+
+var lastBlock = func() *atomic.Int32 {
+	n := new(atomic.Int32)
+	n.Store(int32(os.Getpid() % portBlocks))
+	return n
+}()
 
 // freePorts returns the first port of a cluster whose ports are all free.
 func freePorts(t *testing.T) int {
-	for ; nextPort < 19940; nextPort += nodes.Count {
-		c := cluster{Cluster: nodes.New("", "", nextPort)}
+	for range portBlocks {
+		c := cluster{Cluster: nodes.New("", "", firstPort+int(lastBlock.Add(1))%portBlocks*portBlock)}
 		free := true
 		for id := int32(1); id <= nodes.Count; id++ {
 			free = free && isFree(c.Address(id)) && isFree(c.ControllerAddress(id))
@@ -107,10 +131,10 @@ func freePorts(t *testing.T) int {
 			free = free && isFree(c.extraAddress(number))
 		}
 		if free {
-			return nextPort
+			return c.Port
 		}
 	}
-	t.Fatal("no free ports between 19000 and 20000")
+	t.Fatalf("no free ports between %d and %d", firstPort, firstPort+portBlocks*portBlock)
 	return 0
 }
 
@@ -168,9 +192,16 @@ func (c *cluster) restart(n *nodes.Node, how shutdown, binary string) {
 	})
 }
 
+// await fails with the error of the last attempt that the deadline did not cut short, if there is one.
 func (c *cluster) await(what string, done func(context.Context) error) {
 	c.t.Helper()
-	must(c.t, c.Await(c.ctx, what, done))
+	var cause error
+	must(c.t, c.Await(c.ctx, what, func(ctx context.Context) error {
+		if err := done(ctx); err == nil || cause == nil || ctx.Err() == nil {
+			cause = err
+		}
+		return cause
+	}))
 }
 
 func (c *cluster) seeds() []string { return strings.Split(c.Addresses(), ",") }

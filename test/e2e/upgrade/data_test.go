@@ -12,7 +12,7 @@ import (
 
 // TestReleasedDataOpens stops a whole cluster and starts it with another binary.
 func TestReleasedDataOpens(t *testing.T) {
-	for _, r := range releases {
+	for _, r := range testedReleases() {
 		for _, tt := range []struct {
 			size  int
 			how   shutdown
@@ -49,7 +49,7 @@ func testReleasedDataOpens(t *testing.T, r release, size int, how shutdown) {
 		t.Fatalf("the finalized features changed from %v to %v without cluster upgrade", levels, now)
 	}
 
-	if r == latestRelease() {
+	if r.isPredecessor() {
 		c.restartAll(how, released)
 		c.expectState("after going back, the release has the data of this tree", want)
 		c.advance(p)

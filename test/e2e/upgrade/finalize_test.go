@@ -32,6 +32,9 @@ func testClusterUpgrade(t *testing.T, r release) {
 	c := startCluster(t, nodes.Count, released)
 	c.disableFeature("group.version")
 	old := c.features(1)
+	if level := old.supported["moldau.version"]; level != r.level {
+		t.Fatalf("the release supports moldau.version %d, and its row in releases says %d", level, r.level)
+	}
 
 	c.restart(c.Node(1), cleanStop, current)
 	c.restart(c.Node(2), cleanStop, current)

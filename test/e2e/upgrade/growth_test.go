@@ -21,7 +21,7 @@ import (
 // TestReleasedNodeGrows takes a single node of the first release to three voters with one restart, using
 // only the commands that an operator has. Then it removes the leader, and recovers a lost quorum.
 func TestReleasedNodeGrows(t *testing.T) {
-	c := startCluster(t, 1, releases[0].binary(t))
+	c := startCluster(t, 1, earlierBinary(t, "0.1.0"))
 	c.createTopic("kept", 1)
 	c.produce([]*kgo.Record{{Topic: "kept", Value: []byte("before")}})
 	first := c.Node(1)

@@ -104,10 +104,7 @@ func (r *round) workOnQueue() {
 func securityRound(r *round) {
 	user := named("user", r.number)
 	r.createTopic(user, 1)
-	r.mustAdminister(func(admin *kadm.Client) error {
-		resp, err := admin.AlterUserSCRAMs(r.ctx, nil, []kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "of " + user}})
-		return errors.Join(err, resp.Error())
-	})
+	r.addUser(user)
 	r.mustRun(r.version.moldau, "acl", "grant", user, "--producer", "--topic", "user-*")
 	r.mustRun(r.version.moldau, "acl", "grant", user, "--deny", "--operation", "write", "--topic", user)
 	r.mustRun(r.version.moldau, "quota", "set", "--user", user, "produce=1000000")
@@ -115,14 +112,7 @@ func securityRound(r *round) {
 		r.createTopic("user-shared", 1)
 	}
 	users := upTo(r.number, "user")
-	for _, name := range users {
-		r.await(name+" may write one topic and not another", func(ctx context.Context) error {
-			if err := r.writeAs(ctx, name, name); !errors.Is(err, kerr.TopicAuthorizationFailed) {
-				return fmt.Errorf("writing the denied topic: %v", err)
-			}
-			return r.writeAs(ctx, name, "user-shared")
-		})
-	}
+	r.awaitRights(users)
 	r.awaitAdmin("every user has a quota", func(ctx context.Context, admin *kadm.Client) error {
 		quotas, err := admin.DescribeClientQuotas(ctx, false, nil)
 		var limited []string
@@ -136,8 +126,40 @@ func securityRound(r *round) {
 	})
 }
 
-func (c *cluster) writeAs(ctx context.Context, user, topic string) error {
-	client, _ := c.client(kgo.SeedBrokers(c.extraAddress(1)), kgo.SASL(scram.Auth{User: user, Pass: "of " + user}.AsSha256Mechanism()))
+// awaitRights expects the ACLs of securityRound for each user.
+func (c *cluster) awaitRights(users []string) {
+	c.t.Helper()
+	for _, name := range users {
+		c.await(name+" may write one topic and not another", func(ctx context.Context) error {
+			if err := c.writeAs(ctx, passwordLogin(name), name); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+				return fmt.Errorf("writing the denied topic: %v", err)
+			}
+			return c.writeAs(ctx, passwordLogin(name), "user-shared")
+		})
+	}
+}
+
+func passwordLogin(user string) scram.Auth { return scram.Auth{User: user, Pass: "of " + user} }
+
+// addUser returns once the user can log in.
+func (c *cluster) addUser(user string) {
+	c.t.Helper()
+	login := passwordLogin(user)
+	c.mustAdminister(func(admin *kadm.Client) error {
+		resp, err := admin.AlterUserSCRAMs(c.ctx, nil, []kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: login.Pass}})
+		return errors.Join(err, resp.Error())
+	})
+	client, _ := c.clientAs(login)
+	defer client.Close()
+	c.await(user+" can log in", client.Ping)
+}
+
+func (c *cluster) clientAs(login scram.Auth) (*kgo.Client, *kadm.Client) {
+	return c.client(kgo.SeedBrokers(c.extraAddress(1)), kgo.SASL(login.AsSha256Mechanism()))
+}
+
+func (c *cluster) writeAs(ctx context.Context, login scram.Auth, topic string) error {
+	client, _ := c.clientAs(login)
 	defer client.Close()
 	return client.ProduceSync(ctx, &kgo.Record{Topic: topic}).FirstErr()
 }

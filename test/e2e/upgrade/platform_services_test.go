@@ -6,11 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // registered is what the registry says of a version of a subject.
@@ -61,7 +58,7 @@ func newRegistry() part {
 
 // A sink is a connector that must have delivered each line once.
 type sink struct {
-	config map[string]string
+	create func(r *round, name string)
 	// ownOffsets says that it stores its position with its output. Its group is then rewound before
 	// each round, so that only that position prevents duplicates.
 	ownOffsets bool
@@ -86,11 +83,16 @@ key.converter=org.apache.kafka.connect.storage.StringConverter
 value.converter=org.apache.kafka.connect.storage.StringConverter
 `
 
-// newConnect appends a line to a file, which a source copies to a topic and sinks copy on.
-func newConnect(t *testing.T) part {
+// newConnect appends a line to a file, which a source copies to a topic and sinks copy on. Further
+// sources read the line from databases.
+func newConnect(t *testing.T, from release) part {
 	sinks := outsideSinks(t)
+	var sources map[string]source
+	if from.atLeast("0.3.0") {
+		sinks[tableConnector] = tableSink()
+		sources = databaseSources(t)
+	}
 	return func(r *round) {
-		url := "http://" + r.extraAddress(connectPort)
 		if r.number == 0 {
 			r.createTopic("lines", 1)
 			sinks["file"] = fileSink(r.path("out.txt"))
@@ -98,42 +100,67 @@ func newConnect(t *testing.T) part {
 			r.rewindGroups(sinks)
 		}
 		appendLine(r.t, r.path("in.txt"), named("line", r.number))
-		settings := workerSettings + "bootstrap.servers=" + r.Addresses() + "\nlisteners=" + url
-		must(r.t, os.WriteFile(r.path("worker.properties"), []byte(settings), 0o644))
-		r.startProcess("worker", r.version.moldau, "connect", "worker", "-c", r.path("worker.properties"))
+		for _, s := range sources {
+			s.insert(r)
+		}
+		r.startWorker()
 		if r.number == 0 {
-			r.createConnectors(url, sinks)
+			r.createConnectors(sinks, sources)
 		}
 		records := r.awaitValues("lines", upTo(r.number, "line"))
 		for name, s := range sinks {
 			r.awaitCommit("connect-"+name, "lines", records[r.number].Offset+1)
 			r.await("the sink "+name+" has delivered each line once", func(ctx context.Context) error { return s.check(ctx, r) })
 		}
+		for name, s := range sources {
+			r.await("the source "+name+" has read each row once", func(ctx context.Context) error { return s.check(ctx, r) })
+		}
 		r.await("the paused connector is paused", func(ctx context.Context) error {
 			var status struct{ Connector struct{ State string } }
-			r.call("GET", url+"/connectors/paused/status", nil, &status)
+			r.call("GET", r.connectURL()+"/connectors/paused/status", nil, &status)
 			return same("state", []string{status.Connector.State}, []string{"PAUSED"})
 		})
 	}
 }
 
-func (r *round) createConnectors(url string, sinks map[string]sink) {
-	put := func(name string, config map[string]string) {
-		r.call("PUT", url+"/connectors/"+name+"/config", config, nil)
+func (c *cluster) connectURL() string { return "http://" + c.extraAddress(connectPort) }
+
+func (r *round) startWorker() {
+	settings := workerSettings + "bootstrap.servers=" + r.Addresses() + "\nlisteners=" + r.connectURL()
+	if r.release.atLeast("0.3.0") {
+		settings += "\ntable.anonymous.enable=true\ntable.warehouse=" + r.path("warehouse")
 	}
-	put("source", map[string]string{"connector.class": "FileStreamSource", "file": r.path("in.txt"), "topic": "lines"})
-	put("paused", map[string]string{"connector.class": "FileStreamSource", "file": r.path("never.txt"), "topic": "lines"})
-	r.call("PUT", url+"/connectors/paused/pause", nil, nil)
+	must(r.t, os.WriteFile(r.path("worker.properties"), []byte(settings), 0o644))
+	r.startProcess("worker", r.version.moldau, "connect", "worker", "-c", r.path("worker.properties"))
+}
+
+func (r *round) createConnectors(sinks map[string]sink, sources map[string]source) {
+	r.putConnector("source", map[string]string{"connector.class": "FileStreamSource", "file": r.path("in.txt"), "topic": "lines"})
+	r.putConnector("paused", map[string]string{"connector.class": "FileStreamSource", "file": r.path("never.txt"), "topic": "lines"})
+	r.call("PUT", r.connectURL()+"/connectors/paused/pause", nil, nil)
 	for name, s := range sinks {
-		config := maps.Clone(s.config)
-		config["topics"] = "lines"
-		put(name, config)
+		s.create(r, name)
 	}
+	for name, s := range sources {
+		r.createTopic(s.topic, 1)
+		r.putConnector(name, s.config)
+	}
+}
+
+func (c *cluster) putConnector(name string, config map[string]string) {
+	c.t.Helper()
+	c.call("PUT", c.connectURL()+"/connectors/"+name+"/config", config, nil)
+}
+
+// withConfig creates a sink of the topic "lines" through the REST API.
+func withConfig(config map[string]string) func(*round, string) {
+	config["topics"] = "lines"
+	return func(r *round, name string) { r.putConnector(name, config) }
 }
 
 func fileSink(path string) sink {
 	return sink{
-		config: map[string]string{"connector.class": "FileStreamSink", "file": path},
+		create: withConfig(map[string]string{"connector.class": "FileStreamSink", "file": path}),
 		check: func(_ context.Context, r *round) error {
 			text, err := os.ReadFile(path)
 			return errors.Join(err, same(path, lines(string(text)), upTo(r.number, "line")))
@@ -148,23 +175,10 @@ func appendLine(t *testing.T, path, line string) {
 	must(t, errors.Join(err, f.Close()))
 }
 
-func (c *cluster) awaitCommit(group, topic string, least int64) {
-	c.t.Helper()
-	c.awaitAdmin(group+" has committed", func(ctx context.Context, admin *kadm.Client) error {
-		offsets, err := admin.FetchOffsets(ctx, group)
-		if o, _ := offsets.Lookup(topic, 0); err == nil && o.At < least {
-			err = fmt.Errorf("its offset is %d, want %d", o.At, least)
-		}
-		return err
-	})
-}
-
 func (c *cluster) rewindGroups(sinks map[string]sink) {
 	for name, s := range sinks {
 		if s.ownOffsets {
-			c.awaitAdmin("the group of "+name+" is rewound", func(ctx context.Context, admin *kadm.Client) error {
-				return admin.CommitAllOffsets(ctx, "connect-"+name, kadm.OffsetsList{{Topic: "lines", LeaderEpoch: -1}}.Offsets())
-			})
+			c.commitOffset("connect-"+name, "lines", 0)
 		}
 	}
 }

@@ -34,17 +34,22 @@ func outsideSinks(t *testing.T) map[string]sink {
 	return sinks
 }
 
-// sqlSink inserts into a table without a key, so a repeated record is another row.
-func sqlSink(t *testing.T) sink {
+func startPostgres(t *testing.T) *servers.Postgres {
 	server, err := servers.StartPostgres()
 	must(t, err)
 	t.Cleanup(server.Close)
+	return server
+}
+
+// sqlSink inserts into a table without a key, so a repeated record is another row.
+func sqlSink(t *testing.T) sink {
+	server := startPostgres(t)
 	database := server.NewDatabase(t)
 	conn := server.Connect(t, database)
-	_, err = conn.Exec(t.Context(), "CREATE TABLE lines (line text)")
+	_, err := conn.Exec(t.Context(), "CREATE TABLE lines (line text)")
 	must(t, err)
 	return sink{
-		config: map[string]string{
+		create: withConfig(map[string]string{
 			"connector.class":       "moldau.SqlSinkConnector",
 			"connection.url":        fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/%s", server.Port, database),
 			"connection.user":       servers.PostgresUser,
@@ -52,7 +57,7 @@ func sqlSink(t *testing.T) sink {
 			"transforms":            "wrap",
 			"transforms.wrap.type":  "org.apache.kafka.connect.transforms.HoistField$Value",
 			"transforms.wrap.field": "line",
-		},
+		}),
 		ownOffsets: true,
 		check: func(ctx context.Context, r *round) error {
 			rows, _ := conn.Query(ctx, "SELECT line FROM lines ORDER BY line") // CollectRows returns the error
@@ -71,7 +76,7 @@ func s3Sink(t *testing.T) sink {
 	bucket := "upgrade-" + strings.ToLower(rand.Text())
 	must(t, client.MakeBucket(t.Context(), bucket, minio.MakeBucketOptions{}))
 	return sink{
-		config: map[string]string{
+		create: withConfig(map[string]string{
 			"connector.class":       "io.confluent.connect.s3.S3SinkConnector",
 			"format.class":          "io.confluent.connect.s3.format.json.JsonFormat",
 			"store.url":             *s3URL,
@@ -79,7 +84,7 @@ func s3Sink(t *testing.T) sink {
 			"aws.access.key.id":     key,
 			"aws.secret.access.key": secret,
 			"flush.size":            "1",
-		},
+		}),
 		ownOffsets: true,
 		check: func(ctx context.Context, r *round) error {
 			names, content, err := readObjects(ctx, client, bucket, "topics/lines/")

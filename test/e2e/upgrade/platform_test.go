@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -20,6 +21,7 @@ type part func(r *round)
 type round struct {
 	*cluster
 	number    int
+	release   release // that the first round runs
 	version   programs
 	ended     shutdown // how the round before ended
 	processes *processes
@@ -32,43 +34,42 @@ type programs struct{ moldau, streamsApp string }
 // starts them all with other binaries: forward, back, forward to finalize, and once more. The short
 // form goes back after a clean stop, and finalizes after kill -9.
 func TestReleasedPlatformOpens(t *testing.T) {
-	tree := programs{current, buildStreamsApp(t, "counter", repository, t.TempDir(), "invariants")}
-	for _, r := range releases {
-		if r.brokerOnly {
-			continue
-		}
-		released := programs{r.binary(t), buildStreamsApp(t, "counter", r.source(t), r.cacheDir(t), "")}
-		for _, how := range []shutdown{cleanStop, kill9} {
-			versions := []programs{released, tree}
-			if r == latestRelease() && (!testing.Short() || how == cleanStop) {
-				versions = append(versions, released)
+	tree := programs{current, buildStreamsApp(t, "counter", repository, t.TempDir())}
+	for _, r := range testedReleases(hasPlatform) {
+		t.Run(r.version, func(t *testing.T) {
+			released := programs{r.binary(t), buildStreamsApp(t, "counter", r.source(t), r.cacheDir(t))}
+			for _, how := range []shutdown{cleanStop, kill9} {
+				t.Run(string(how), func(t *testing.T) { testPlatformOpens(t, r, how, roundVersions(r, how, released, tree)) })
 			}
-			switch {
-			case !testing.Short():
-				versions = append(versions, tree, tree)
-			case len(versions) == 2:
-				versions = append(versions, tree)
-			}
-			t.Run(fmt.Sprintf("%s/%s", r.version, how), func(t *testing.T) { testPlatformOpens(t, how, versions) })
-		}
+		})
 	}
 }
 
-func testPlatformOpens(t *testing.T, how shutdown, versions []programs) {
+// roundVersions returns the programs of each round.
+func roundVersions(r release, how shutdown, released, tree programs) []programs {
+	versions := []programs{released, tree}
+	if r.isPredecessor() && (!testing.Short() || how == cleanStop) {
+		versions = append(versions, released)
+	}
+	switch {
+	case !testing.Short():
+		versions = append(versions, tree, tree)
+	case len(versions) == 2:
+		versions = append(versions, tree)
+	}
+	return versions
+}
+
+func testPlatformOpens(t *testing.T, r release, how shutdown, versions []programs) {
 	c := newCluster(t, nodes.Count)
 	c.configurePlatform(versions[0].moldau)
+	if r.atLeast("0.3.0") {
+		c.configureLevel7(versions[0].moldau)
+	}
 	c.start(versions[0].moldau)
+	stages := newStages(t, r)
 	running := &processes{}
 	t.Cleanup(func() { running.close(t) })
-	parts := map[string]part{
-		"transactions": newTransactions(t),
-		"queue":        queueRound,
-		"security":     securityRound,
-		"move":         moveRound,
-		"registry":     newRegistry(),
-		"connect":      newConnect(t),
-		"streams":      streamsRound,
-	}
 	for number, version := range versions {
 		if number > 0 {
 			running.end(t, how)
@@ -78,8 +79,33 @@ func testPlatformOpens(t *testing.T, how shutdown, versions []programs) {
 			c.mustRun(current, "cluster", "upgrade")
 			c.awaitFinalized()
 		}
-		runParts(parts, round{cluster: c, number: number, version: version, ended: how, processes: running})
+		for _, parts := range stages {
+			runParts(parts, round{cluster: c, number: number, release: r, version: version, ended: how, processes: running})
+		}
 	}
+}
+
+// newStages returns the parts that a release has, by name. A round runs one stage after the other.
+func newStages(t *testing.T, r release) []map[string]part {
+	parts := map[string]part{
+		"transactions": newTransactions(t),
+		"queue":        queueRound,
+		"security":     securityRound,
+		"move":         moveRound,
+		"registry":     newRegistry(),
+		"connect":      newConnect(t, r),
+		"streams":      streamsRound,
+	}
+	if !r.atLeast("0.3.0") {
+		return []map[string]part{parts}
+	}
+	bucket := new(bucketData)
+	parts["tiered"] = bucket.tieredRound
+	parts["undelete"] = newUndelete()
+	parts["link"] = newLink(t, r.binary(t))
+	parts["tokens"] = newTokens()
+	parts["streams group"] = new(streamsGroup).round
+	return []map[string]part{parts, {"backup": bucket.backupRound}}
 }
 
 func runParts(parts map[string]part, shared round) {
@@ -88,7 +114,7 @@ func runParts(parts map[string]part, shared round) {
 		all.Go(func() {
 			shared.t.Run(fmt.Sprintf("round %d/%s", shared.number, name), func(t *testing.T) {
 				r := shared
-				r.cluster = &cluster{Cluster: shared.Cluster, t: t, ctx: shared.ctx}
+				r.cluster = shared.in(t)
 				p(&r)
 			})
 		})
@@ -117,13 +143,39 @@ transaction.state.log.num.partitions=3
 func (c *cluster) configurePlatform(binary string) {
 	secret := c.path("cluster.secret")
 	must(c.t, run(".", binary, "secret", "new", "--out", secret))
+	c.override(lines(platformSettings)...)
+	c.override("cluster.secret.file=" + secret)
 	for _, n := range c.Nodes {
 		id := int32(n.ID)
 		listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,CONTROLLER://%s,USERS://%s", c.Address(id), c.ControllerAddress(id), c.extraAddress(n.ID))
-		for _, setting := range append(lines(platformSettings), listeners, "cluster.secret.file="+secret) {
-			n.Args = append(n.Args, "--override", setting)
-		}
+		n.Args = append(n.Args, "--override", listeners)
 	}
+}
+
+// level7Settings turn on what came with moldau.version 7. The members of a streams group send no
+// heartbeats between two rounds, so their sessions are long.
+const level7Settings = `backup.enable=true
+delete.topic.retention.ms=86400000
+delegation.token.secret.key=the-key-of-the-upgrade-test-0123456789
+group.streams.initial.rebalance.delay.ms=0
+group.streams.assignment.interval.ms=0
+group.streams.num.warmup.replicas=0
+group.streams.max.session.timeout.ms=900000
+group.streams.session.timeout.ms=900000
+`
+
+func (c *cluster) configureLevel7(binary string) {
+	key := c.path("backup.key")
+	must(c.t, run(".", binary, "secret", "new", "--out", key))
+	c.addBucket()
+	c.override(lines(level7Settings)...)
+	c.override("backup.key.file=" + key)
+}
+
+// ask runs a command of the round's binary, and decodes the JSON that it prints.
+func (r *round) ask(ctx context.Context, into any, command ...string) error {
+	versioned := nodes.Cluster{Moldau: r.version.moldau, Port: r.Port, Nodes: r.Nodes}
+	return versioned.Ask(ctx, into, command...)
 }
 
 // path names a file that lasts for all rounds.

@@ -11,35 +11,86 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/moldau/moldau/internal/control/metadata"
 )
 
 // releases lists every release, oldest first.
 var releases = []release{
-	{version: "0.1.0", commit: "2863373d4c9060c671565e3d77e62cb833426d6f", brokerOnly: true},
-	{version: "0.2.0", commit: "7dde91fd8d7cf62dd5a7444d115b4f116e71451d"},
+	{version: "0.1.0", commit: "2863373d4c9060c671565e3d77e62cb833426d6f", level: 3, brokerOnly: true},
+	{version: "0.2.0", commit: "7dde91fd8d7cf62dd5a7444d115b4f116e71451d", level: 6},
+	{version: "0.3.0", commit: "fad54fb183b1007980f599a68236e3b24632568c", level: 7},
 }
 
 type release struct {
 	version, commit string
+	level           int16 // the highest moldau.version that it supports
 	// brokerOnly says that it has no public Go package, service, transactions, queues or security.
 	brokerOnly bool
 }
 
-// latestRelease is the only one that is promised to share a cluster with this tree.
-func latestRelease() release { return releases[len(releases)-1] }
+func releaseOf(version string) release {
+	return releases[slices.IndexFunc(releases, func(r release) bool { return r.version == version })]
+}
+
+func (r release) atLeast(version string) bool {
+	return slices.Index(releases, r) >= slices.Index(releases, releaseOf(version))
+}
+
+func (r release) isLatest() bool { return r == releases[len(releases)-1] }
+
+// isPredecessor reports whether a cluster of this tree may go back to r. That is promised of the latest
+// release. While that has this tree's level, the newest one with a lower level also counts: no other
+// shows that nothing of a level is written before it is finalized.
+func (r release) isPredecessor() bool {
+	if r.isLatest() {
+		return true
+	}
+	next := releases[slices.Index(releases, r)+1]
+	return r.level < metadata.LatestVersion && next.level == metadata.LatestVersion
+}
+
+// isTested reports whether this run builds r. A release takes minutes to build, so the short form has only the latest.
+func (r release) isTested() bool { return r.isLatest() || *everyRelease || !testing.Short() }
+
+// testedReleases returns the releases of this run for which all conditions hold.
+func testedReleases(conditions ...func(release) bool) []release {
+	selected := slices.Clone(releases)
+	for _, holds := range append(conditions, release.isTested) {
+		selected = slices.DeleteFunc(selected, func(r release) bool { return !holds(r) })
+	}
+	return selected
+}
 
 // sharingReleases are those that tests run in one cluster with this tree: in the long form, all.
 func sharingReleases() []release {
 	if testing.Short() {
-		return []release{latestRelease()}
+		return testedReleases(release.isPredecessor)
 	}
 	return releases
 }
 
+func hasPlatform(r release) bool { return !r.brokerOnly }
+
+// earlierBinary is for a test that is about one earlier release.
+func earlierBinary(t *testing.T, version string) string {
+	t.Helper()
+	r := releaseOf(version)
+	if !r.isTested() {
+		t.Skipf("the short form builds %s only with -every-release", version)
+	}
+	return r.binary(t)
+}
+
 const repository = "../../.."
 
+// strictLink makes a program of this tree panic at a broken invariant. The linker ignores the
+// variable in a release that does not have it.
+const strictLink = "-ldflags=-s -w -X=github.com/moldau/moldau/internal/base/invariant.mode=strict"
+
 var (
-	record = flag.Bool("record", false, "record the interface of every release that has no recording yet")
+	record       = flag.Bool("record", false, "record the interface of every release that has no recording yet")
+	everyRelease = flag.Bool("every-release", false, "with -short, also test the releases before the latest")
 
 	// current is the binary of this source tree.
 	current string
@@ -50,7 +101,7 @@ func TestMain(m *testing.M) {
 	if err == nil {
 		defer os.RemoveAll(dir)
 		current = filepath.Join(dir, "moldau")
-		err = run(repository, "go", "build", "-tags", "invariants", "-ldflags=-s -w", "-o", current, "./cmd/moldau")
+		err = run(repository, "go", "build", strictLink, "-o", current, "./cmd/moldau")
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -59,10 +110,12 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// run gives the go command the flags of make test and .ci/run, so that all share the build cache.
+// run keeps the GOFLAGS of the environment, so that a release shares with this tree the compiled
+// packages that are the same in both. A release's source is in a new directory each time and has no
+// git history, which the two added flags allow for.
 func run(dir, name string, args ...string) error {
 	cmd := exec.Command(name, args...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS="+os.Getenv("GOFLAGS")+" -trimpath -buildvcs=false")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
 	}
@@ -100,7 +153,7 @@ func (r release) binary(t *testing.T) string {
 	}
 	// The rename keeps an interrupted or concurrent build from leaving half a binary.
 	partial := fmt.Sprintf("%s.%d", binary, os.Getpid())
-	must(t, run(r.source(t), "go", "build", "-o", partial, "./cmd/moldau"))
+	must(t, run(r.source(t), "go", "build", "-ldflags=-s -w", "-o", partial, "./cmd/moldau"))
 	must(t, os.Rename(partial, binary))
 	return binary
 }
@@ -127,7 +180,7 @@ func TestEveryInterfaceIsRecorded(t *testing.T) {
 		}
 		must(t, run(dir, "sh", "-c", "rm -f interface*_test.go"))
 		must(t, run(dir, "cp", append(probes, ".")...))
-		must(t, run(dir, "go", "test", "-vet=off", "-run", "^TestReleasedInterface$", ".", "-record-interface", file))
+		must(t, run(dir, "go", "test", "-vet=off", "-run", "^TestRealReleasedInterface$", ".", "-record-interface", file))
 	}
 }
 
@@ -135,12 +188,10 @@ func TestEveryInterfaceIsRecorded(t *testing.T) {
 func TestReleasedGoAPI(t *testing.T) {
 	tree, err := filepath.Abs(repository)
 	must(t, err)
-	for _, r := range releases {
-		if r.brokerOnly {
-			continue
-		}
-		err := run(filepath.Join(tree, "tools"), "go", "tool", "apicheck", "-tags=invariants", r.source(t), tree,
-			"./connect/...", "./embedded/...", "./serde/...", "./streams/...")
+	apicheck := filepath.Join(t.TempDir(), "apicheck") // go tool would not use GOFLAGS
+	must(t, run(filepath.Join(tree, "tools"), "go", "build", "-o", apicheck, "./apicheck"))
+	for _, r := range testedReleases(hasPlatform) {
+		err := run(tree, apicheck, r.source(t), tree, "./connect/...", "./embedded/...", "./serde/...", "./streams/...")
 		if err != nil {
 			t.Errorf("programs written against %s would break: %v", r.version, err)
 		}

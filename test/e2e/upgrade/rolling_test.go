@@ -46,10 +46,15 @@ func testRollingUpgrade(t *testing.T, released string, how shutdown) {
 	c.mustRun(released, "cluster", "health")
 }
 
-// TestUpgradeByRoll upgrades with moldau cluster roll, for which the release has neither maintenance mode
+// TestUpgradeByRoll upgrades with moldau cluster roll, for which 0.2.0 has neither maintenance mode
 // nor process ids. The long form first restarts the release as it is, and also goes back to it.
 func TestUpgradeByRoll(t *testing.T) {
-	released := latestRelease().binary(t)
+	for _, r := range testedReleases(release.isPredecessor) {
+		t.Run(r.version, func(t *testing.T) { testUpgradeByRoll(t, r.binary(t)) })
+	}
+}
+
+func testUpgradeByRoll(t *testing.T, released string) {
 	binaries := []string{released, current, released, current}
 	if testing.Short() {
 		binaries = []string{current}

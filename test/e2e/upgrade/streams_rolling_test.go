@@ -21,9 +21,15 @@ import (
 // exactly-once and load. The long form also goes back and forward again. At the end the group loses
 // its offsets, so the upgraded instances must have saved every position.
 func TestStreamsApplicationRolls(t *testing.T) {
-	r := latestRelease()
-	released := buildStreamsApp(t, "roller", r.source(t), r.cacheDir(t), "")
-	tree := buildStreamsApp(t, "roller", repository, t.TempDir(), "invariants")
+	tree := buildStreamsApp(t, "roller", repository, t.TempDir())
+	for _, r := range testedReleases(release.isPredecessor) {
+		t.Run(r.version, func(t *testing.T) {
+			testStreamsApplicationRolls(t, buildStreamsApp(t, "roller", r.source(t), r.cacheDir(t)), tree)
+		})
+	}
+}
+
+func testStreamsApplicationRolls(t *testing.T, released, tree string) {
 	c := startCluster(t, 1, current)
 	c.createTopic("events", 3)
 	c.createTopic("results", 1)

@@ -18,7 +18,7 @@ import (
 
 // TestUpgradeBringsTieredStorage tiers a topic that was written by the last release without the feature.
 func TestUpgradeBringsTieredStorage(t *testing.T) {
-	c := startCluster(t, nodes.Count, releases[1].binary(t))
+	c := startCluster(t, nodes.Count, earlierBinary(t, "0.2.0"))
 	c.createTopic("history", 1, "segment.ms", "1", "retention.ms", "-1")
 	want := c.writeTransactions("history", "old")
 
@@ -55,18 +55,17 @@ func TestUpgradeBringsTieredStorage(t *testing.T) {
 
 // addBucket gives all nodes one directory as their bucket, from their next start on.
 func (c *cluster) addBucket() {
-	lines := "remote.log.storage.system.enable=true\nremote.storage.url=file://" + c.t.TempDir() + `
-remote.log.manager.task.interval.ms=200
-log.retention.check.interval.ms=200
-log.initial.task.delay.ms=0
-`
-	c.t.Cleanup(c.KillAll) // before the directory is removed
-	for _, n := range c.Nodes {
-		properties, err := os.ReadFile(n.Data + ".properties")
-		must(c.t, err)
-		must(c.t, os.WriteFile(n.Data+".properties", append(properties, lines...), 0o644))
-	}
+	must(c.t, os.Mkdir(c.path("bucket"), 0o755))
+	c.override(
+		"remote.log.storage.system.enable=true",
+		"remote.storage.url="+c.bucketURL(),
+		"remote.log.manager.task.interval.ms=200",
+		"log.retention.check.interval.ms=200",
+		"log.initial.task.delay.ms=0",
+	)
 }
+
+func (c *cluster) bucketURL() string { return "file://" + c.path("bucket") }
 
 // writeTransactions writes committed and aborted transactions with plain records inside them, and
 // returns the values that a read_committed consumer gets.
