@@ -10,11 +10,11 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/cli/command"
 )
 
@@ -119,7 +119,7 @@ func newRegistryClient(f *REST, base *url.URL) (*sr.Client, error) {
 // A registryTransport sends the requests of a registry client with the TLS settings, login and
 // error messages of a REST.
 type registryTransport struct {
-	mu    sync.Mutex // one request at a time, since each may log in
+	mu    chanlock.Mutex // one request at a time, since each may log in
 	flags *REST
 }
 

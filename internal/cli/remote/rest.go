@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/security/clientsec"
@@ -134,8 +135,12 @@ func (f *REST) send(ctx context.Context, tlsConfig *tls.Config, method, url stri
 	if f.authorization != "" {
 		req.Header.Set("Authorization", f.authorization)
 	}
+	transport := sockets.ForHTTP(&http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, TLSClientConfig: tlsConfig})
+	if f.Env.Dial != nil {
+		transport.DialContext = f.Env.Dial
+	}
 	client := http.Client{
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: f.Env.Dial, DisableKeepAlives: true, TLSClientConfig: tlsConfig},
+		Transport: transport,
 		// Following a redirect would turn a change into a GET, which then seems to have succeeded.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
