@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/host"
 	"github.com/moldau/moldau/internal/storage/bucket"
 )
 
@@ -43,7 +44,7 @@ func (f *BackupFlags) With(env *command.Env, use func(b *bucket.Bucket, url stri
 	if err != nil {
 		return err
 	}
-	store, err := cfg.Remote.Open(openS3)
+	store, err := cfg.Remote.Open(host.OpenS3)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/host"
 	"github.com/moldau/moldau/internal/storage/bucket"
 	"github.com/moldau/moldau/internal/storage/objstore"
 )
@@ -36,7 +37,7 @@ func (f *BucketFlags) Open(env *command.Env) (_ objstore.Store, url string, _ er
 	if err != nil {
 		return nil, "", err
 	}
-	store, err := cfg.Remote.Open(openS3)
+	store, err := cfg.Remote.Open(host.OpenS3)
 	return store, cfg.Remote.URL, err
 }
 
@@ -71,7 +72,7 @@ func (f *BucketFlags) Borrowing() bucket.Options {
 		if err != nil {
 			return nil, err
 		}
-		return other.Open(openS3)
+		return other.Open(host.OpenS3)
 	}
 	return bucket.Options{Key: f.opened.Backup.Key, Open: open}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/host"
 	"github.com/moldau/moldau/internal/storage/objstore"
 )
 
@@ -18,7 +19,7 @@ const probeTimeout = time.Minute
 // checkBucket checks the settings of the bucket and, unless offline is set, tries every operation that a
 // broker needs on it.
 func checkBucket(ctx context.Context, remote *config.Remote, offline bool) error {
-	store, err := remote.Open(openS3)
+	store, err := remote.Open(host.OpenS3)
 	if err != nil {
 		return command.SettingsError(err)
 	}

@@ -1,12 +1,9 @@
 package nodecmd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"math"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -23,6 +20,8 @@ import (
 
 	"github.com/moldau/moldau/internal/base/settings"
 	"github.com/moldau/moldau/internal/cli/command"
+	"github.com/moldau/moldau/internal/cli/display"
+	"github.com/moldau/moldau/internal/cli/host"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 )
@@ -37,7 +36,7 @@ type devNode struct {
 	defaults []settings.Entry // which the user may override
 	settings []settings.Entry // which nobody may
 	cmd      *exec.Cmd
-	out      *prefixed
+	out      *display.PrefixedWriter
 }
 
 func (f *devFlags) checkNodes() error {
@@ -48,38 +47,6 @@ func (f *devFlags) checkNodes() error {
 		return command.Usagef("--port %d: %d nodes need %d ports starting at this one, so it must be between 1 and %d", f.port, f.nodes, 2*f.nodes, 65536-2*f.nodes)
 	}
 	return nil
-}
-
-// listening reports whether a process accepts connections at a port of dev. Trying to bind it would
-// miss a listener on the wildcard address on some systems.
-func listening(ctx context.Context, env *command.Env, port int) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	conn, err := env.DialTCP(ctx, remote.DevAddress(port))
-	if err != nil {
-		return false
-	}
-	conn.Close()
-	return true
-}
-
-// controllerPorts checks that the brokers' ports are free, and returns the next free ones after them.
-// Without the check, the readiness probe could take another cluster on those ports for this one.
-func controllerPorts(ctx context.Context, env *command.Env, first, count int) ([]int, error) {
-	var free []int
-	for port := first; port <= math.MaxUint16 && len(free) < count; port++ {
-		switch taken, broker := listening(ctx, env, port), port < first+count; {
-		case broker && taken:
-			return nil, fmt.Errorf("cannot start the cluster: %s is already in use, perhaps by another broker; stop that process, or choose %d free ports in a row with --port",
-				remote.DevAddress(port), count)
-		case !broker && !taken:
-			free = append(free, port)
-		}
-	}
-	if len(free) < count {
-		return nil, fmt.Errorf("cannot start the cluster: there are no %d free ports for the controllers above %d; choose a lower --port", count, first+count-1)
-	}
-	return free, nil
 }
 
 // devNodes lays out a cluster with one node for each controller port, and brokers from port first on.
@@ -166,13 +133,13 @@ func (n *devNode) run(started chan<- error, ended chan<- endedNode) {
 		return
 	}
 	err = n.cmd.Wait()
-	n.out.flush()
+	n.out.Flush()
 	ended <- endedNode{n, err}
 }
 
 // planNodes lays out the cluster and checks the configuration of each node.
 func planNodes(ctx context.Context, env *command.Env, flags *devFlags, dir string, services *devServices) ([]*devNode, error) {
-	ports, err := controllerPorts(ctx, env, flags.port, flags.nodes)
+	ports, err := host.ControllerPorts(ctx, env, flags.port, flags.nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -212,9 +179,9 @@ func devCluster(ctx context.Context, env *command.Env, flags *devFlags, dir stri
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var mu sync.Mutex
-	c := &devRun{env: env, flags: flags, out: &prefixed{mu: &mu, w: env.Stderr, prefix: "moldau: "}, stop: stop, ended: make(chan endedNode)}
+	c := &devRun{env: env, flags: flags, out: display.NewPrefixedWriter(&mu, env.Stderr, "moldau: "), stop: stop, ended: make(chan endedNode)}
 	for _, n := range nodes {
-		n.out = &prefixed{mu: &mu, w: env.Stderr, prefix: fmt.Sprintf("node %d | ", n.id)}
+		n.out = display.NewPrefixedWriter(&mu, env.Stderr, fmt.Sprintf("node %d | ", n.id))
 		if err := c.start(ctx, n); err != nil {
 			c.errs = append(c.errs, err)
 			stop()
@@ -235,7 +202,7 @@ func devCluster(ctx context.Context, env *command.Env, flags *devFlags, dir stri
 // devRun is a cluster of dev while it runs. It belongs to one goroutine.
 type devRun struct {
 	env      *command.Env
-	out      *prefixed
+	out      *display.PrefixedWriter
 	stop     context.CancelFunc
 	addrs    []string
 	httpURLs []string
@@ -342,48 +309,4 @@ func awaitNodes(ctx context.Context, env *command.Env, addrs []string, security 
 		case <-tick.C:
 		}
 	}
-}
-
-// lineMax is the longest line that is written as one.
-const lineMax = 64 << 10
-
-// A prefixed writer starts each line with a prefix. Writers that have the same mu share their
-// destination, one line at a time. Each belongs to one goroutine.
-type prefixed struct {
-	mu     *sync.Mutex
-	w      io.Writer
-	prefix string
-	line   []byte // what has no end yet
-}
-
-func (p *prefixed) Write(b []byte) (int, error) {
-	n := len(b)
-	for len(b) > 0 {
-		end := bytes.IndexByte(b, '\n')
-		if end < 0 {
-			p.line = append(p.line, b...)
-			if len(p.line) > lineMax {
-				p.flush()
-			}
-			break
-		}
-		p.line = append(p.line, b[:end]...)
-		p.writeLine()
-		b = b[end+1:]
-	}
-	return n, nil
-}
-
-// flush writes what is there as a line.
-func (p *prefixed) flush() {
-	if len(p.line) > 0 {
-		p.writeLine()
-	}
-}
-
-func (p *prefixed) writeLine() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	fmt.Fprintf(p.w, "%s%s\n", p.prefix, p.line)
-	p.line = p.line[:0]
 }

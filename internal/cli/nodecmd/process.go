@@ -6,6 +6,9 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
@@ -13,22 +16,24 @@ import (
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/config"
 	"github.com/moldau/moldau/internal/broker/server"
+	"github.com/moldau/moldau/internal/cli/host"
 	"github.com/moldau/moldau/internal/control/quorum"
 	"github.com/moldau/moldau/internal/kafka/backupapi"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
 
 // Process is the [Runtime] of the moldau binary. It gives a broker the real file system, network and
-// clocks. Starting a broker also changes settings of the whole process: the timer slack and Go's
-// memory limit.
+// clocks. Starting a broker also changes settings of the whole process: the timer slack, Go's
+// memory limit, and the effect of a second SIGTERM.
 type Process struct {
 	Version string // the release that brokers report
 }
 
 // StartBroker implements [Runtime].
 func (p Process) StartBroker(ctx context.Context, cfg *config.Broker, logger *slog.Logger, level *slog.LevelVar) (Broker, error) {
-	relaxTimers()
-	limitMemory(memlimit.FromCgroup, logger)
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // never stopped: scripts and service managers may send it twice
+	host.RelaxTimers()
+	host.LimitMemory(memlimit.FromCgroup, logger)
 	deps := systemDeps(logger)
 	if cfg.PacesDisks() {
 		deps.FS = vfs.Paced(quorum.DirName())
@@ -71,8 +76,8 @@ func systemDeps(logger *slog.Logger) broker.Deps {
 		MayListen:  server.MayListen,
 		Dial:       sockets.Dial,
 		Logger:     logger,
-		LeaseClock: leaseClock,
-		OpenS3:     openS3,
+		LeaseClock: host.LeaseClock,
+		OpenS3:     host.OpenS3,
 	}
 }
 

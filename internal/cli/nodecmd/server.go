@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -69,7 +66,6 @@ does not found a new one on empty disks. Set it once the cluster exists.`,
 // serve runs a broker until ctx is done or the broker fails. It calls ready once the broker is
 // serving.
 func serve(ctx context.Context, rt Runtime, cfg *config.Broker, logger *slog.Logger, level *slog.LevelVar, ready func(Broker) error) error {
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // never stopped: scripts and service managers may send it twice
 	if len(cfg.WithoutEffect) > 0 {
 		logger.Info("ignoring settings that are not implemented", "names", strings.Join(cfg.WithoutEffect, ","))
 	}

@@ -1,4 +1,4 @@
-package nodecmd
+package host
 
 import (
 	"syscall"
@@ -13,14 +13,14 @@ import (
 // resolution of a millisecond anyway.
 const timerSlack = time.Millisecond
 
-// relaxTimers sets timerSlack for every existing thread, and new threads inherit it (ADR 0026).
+// RelaxTimers sets timerSlack for every existing thread, and new threads inherit it (ADR 0026).
 // With Linux's default of 50 us, Go's monitor thread wakes thousands of times a second while a
 // broker is busy.
 //
 // That thread also takes the P from a goroutine that is blocked on a disk, so it must stay prompt
 // if syncs hold on to their P; the slack is then left alone. A program that uses cgo cannot reach
 // all of its threads, and keeps the default too.
-func relaxTimers() {
+func RelaxTimers() {
 	if vfs.SyncsAside() {
 		_, _, _ = syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0)
 	}

@@ -1,4 +1,4 @@
-package nodecmd
+package host
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ func TestOpenS3NamesTheWrongSetting(t *testing.T) {
 		"remote.storage.region or ":                            {Bucket: "logs", Region: "eu-wets-1"},
 	} {
 		c.AccessKey, c.SecretKey = "key", "secret"
-		if _, err := openS3(c); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := OpenS3(c); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%+v: got %v, want %s", c, err, want)
 		}
 	}

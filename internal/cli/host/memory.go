@@ -1,4 +1,4 @@
-package nodecmd
+package host
 
 import (
 	"log/slog"
@@ -7,10 +7,10 @@ import (
 	"runtime/debug"
 )
 
-// limitMemory sets Go's soft memory limit to 80% of the cgroup's, unless GOMEMLIMIT is set. The
+// LimitMemory sets Go's soft memory limit to 80% of the cgroup's, unless GOMEMLIMIT is set. The
 // rest is for socket buffers and dirty pages, which the cgroup counts too. The limit applies to the
 // whole process, so it is set here and not in package broker, which other programs embed.
-func limitMemory(cgroupLimit func() (uint64, error), logger *slog.Logger) {
+func LimitMemory(cgroupLimit func() (uint64, error), logger *slog.Logger) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}

@@ -1,4 +1,4 @@
-package nodecmd
+package host
 
 import (
 	"log/slog"
@@ -24,7 +24,7 @@ func TestMemoryLimitFollowsTheCgroup(t *testing.T) {
 	} {
 		t.Setenv("GOMEMLIMIT", tc.env)
 		debug.SetMemoryLimit(math.MaxInt64)
-		limitMemory(func() (uint64, error) { return tc.cgroup, tc.err }, slog.New(slog.DiscardHandler))
+		LimitMemory(func() (uint64, error) { return tc.cgroup, tc.err }, slog.New(slog.DiscardHandler))
 		if got := debug.SetMemoryLimit(-1); got != tc.want {
 			t.Errorf("%s: limit %d, want %d", tc.name, got, tc.want)
 		}

@@ -1,4 +1,4 @@
-package nodecmd
+package host
 
 import (
 	"time"
@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// leaseClock returns the time since the machine booted, including any time that it was suspended.
-func leaseClock() time.Time {
+// LeaseClock returns the time since the machine booted, including any time that it was suspended.
+func LeaseClock() time.Time {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {
 		return time.Now() // the call is not permitted, and never will be, so the clocks do not mix

@@ -1,4 +1,4 @@
-package nodecmd
+package host
 
 import (
 	"syscall"
@@ -15,7 +15,7 @@ func TestRelaxTimers(t *testing.T) {
 	if !vfs.SyncsAside() {
 		t.Skip("this kernel does not sync aside")
 	}
-	relaxTimers()
+	RelaxTimers()
 	slack, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_GET_TIMERSLACK, 0, 0)
 	if errno == syscall.ENOTSUP {
 		t.Skip("a program with C in it cannot reach its threads")

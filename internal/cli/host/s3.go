@@ -1,4 +1,4 @@
-package nodecmd
+package host
 
 import (
 	"cmp"
@@ -13,8 +13,8 @@ import (
 	"github.com/moldau/moldau/internal/storage/objstore/s3store"
 )
 
-// openS3 is the config.S3Opener of this program. Its errors name the setting that is wrong.
-func openS3(c config.RemoteS3) (objstore.Store, error) {
+// OpenS3 is the config.S3Opener of this program. Its errors name the setting that is wrong.
+func OpenS3(c config.RemoteS3) (objstore.Store, error) {
 	c, err := withAWSVariables(c)
 	if err != nil {
 		return nil, err

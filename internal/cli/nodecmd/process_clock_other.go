@@ -1,7 +1,0 @@
-//go:build !linux
-
-package nodecmd
-
-import "time"
-
-func leaseClock() time.Time { return time.Now() }
