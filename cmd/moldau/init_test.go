@@ -19,7 +19,7 @@ const (
 
 var initTraceLine = regexp.MustCompile(`(?m)^init (\S+) @.* (\d+) bytes, \d+ allocs$`)
 
-func TestInitAllocatesLittle(t *testing.T) {
+func TestRealInitAllocatesLittle(t *testing.T) {
 	cmd := exec.Command("moldau", "version") // TestMain has put this binary on the PATH under that name
 	cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1")
 	trace, err := cmd.CombinedOutput()

@@ -23,9 +23,9 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"moldau": main})
 }
 
-// TestScripts runs testdata/script with this program: real brokers, each on a port of
+// TestRealScripts runs testdata/script with this program: real brokers, each on a port of
 // its own, and real clients.
-func TestScripts(t *testing.T) {
+func TestRealScripts(t *testing.T) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // who runs the tests may ignore it, which programs would inherit
 	testscript.Run(t, testscript.Params{Dir: "testdata/script", RequireExplicitExec: true,
 		Cmds: scriptCommands, Setup: func(env *testscript.Env) error {

@@ -104,7 +104,7 @@ func (h *hardened) await(script string, patterns ...string) string {
 	}
 }
 
-func TestHardenedClusterOfTheManual(t *testing.T) {
+func TestRealHardenedClusterOfTheManual(t *testing.T) {
 	t.Parallel()
 	h := newHardened(t)
 	for id := 1; id <= 3; id++ {

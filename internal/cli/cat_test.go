@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/client/admin/records"
 	"github.com/moldau/moldau/internal/kafka/record"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -53,104 +54,110 @@ func TestParseFromTime(t *testing.T) {
 }
 
 func TestCatFrom(t *testing.T) {
-	t.Parallel()
-	b := startCluster(t, embedded.Topic("t", 1))
-	b.ok("1000 a\n1700000000000 b\n", "put", "t", "-f", `%d %v\n`)
-	for from, want := range map[string]outcome{
-		"@1969-12-30":    {stdout: "a\nb\n"},
-		"-0":             {},
-		"@1700000000000": {stdout: "b\n"},
-		"@1700000001": {stdout: "b\n",
-			stderr: "warning: --from @1700000001 is in milliseconds and means 1970-01-20T16:13:20.001Z; you probably meant seconds, so use @1700000001000\n"},
-	} {
-		if got := b.run("", "cat", "t", "-e", "--from", from); got != want {
-			t.Errorf("--from %s: %+v, want %+v", from, got, want)
+	virtual.Parallel(t, func(t *testing.T) {
+		b := startCluster(t, embedded.Topic("t", 1))
+		b.ok("1000 a\n1700000000000 b\n", "put", "t", "-f", `%d %v\n`)
+		for from, want := range map[string]outcome{
+			"@1969-12-30":    {stdout: "a\nb\n"},
+			"-0":             {},
+			"@1700000000000": {stdout: "b\n"},
+			"@1700000001": {stdout: "b\n",
+				stderr: "warning: --from @1700000001 is in milliseconds and means 1970-01-20T16:13:20.001Z; you probably meant seconds, so use @1700000001000\n"},
+		} {
+			if got := b.run("", "cat", "t", "-e", "--from", from); got != want {
+				t.Errorf("--from %s: %+v, want %+v", from, got, want)
+			}
 		}
-	}
+	})
 }
 
 func TestCatPrintsAnyTimestamp(t *testing.T) {
-	t.Parallel()
-	b := startCluster(t, embedded.Topic("t", 1, fmt.Sprint("message.timestamp.after.max.ms=", int64(math.MaxInt64))))
-	want := ""
-	for _, ms := range []int64{5, records.TimestampMsMax + 1, 1_700_000_000_000_000, 1_700_000_000_000_000_000, math.MaxInt64, -1} {
-		batch, err := record.NewBuilder().Append(ms, nil, []byte("v")).Build(record.None)
-		if err != nil {
-			t.Fatal(err)
+	virtual.Parallel(t, func(t *testing.T) {
+		b := startCluster(t, embedded.Topic("t", 1, fmt.Sprint("message.timestamp.after.max.ms=", int64(math.MaxInt64))))
+		want := ""
+		for _, ms := range []int64{5, records.TimestampMsMax + 1, 1_700_000_000_000_000, 1_700_000_000_000_000_000, math.MaxInt64, -1} {
+			batch, err := record.NewBuilder().Append(ms, nil, []byte("v")).Build(record.None)
+			if err != nil {
+				t.Fatal(err)
+			}
+			req := kmsg.NewPtrProduceRequest() // the client's producer would wrap the timestamp
+			req.Acks, req.TimeoutMillis = -1, 10_000
+			topics, err := admin.FetchTopics(t.Context(), b.Client, []string{"t"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", TopicID: topics[0].TopicID,
+				Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
+			if resp, err := req.RequestWith(t.Context(), b.Client.SeedBrokers()[0]); err != nil || resp.Topics[0].Partitions[0].ErrorCode != 0 {
+				t.Fatalf("producing timestamp %d: %+v, %v", ms, resp, err)
+			}
+			want += fmt.Sprint(ms, " ")
 		}
-		req := kmsg.NewPtrProduceRequest() // the client's producer would wrap the timestamp
-		req.Acks, req.TimeoutMillis = -1, 10_000
-		topics, err := admin.FetchTopics(t.Context(), b.client, []string{"t"})
-		if err != nil {
-			t.Fatal(err)
+		if got := b.ok("", "cat", "t", "-e", "-f", "%d ").stdout; got != want {
+			t.Errorf("%s, want %s", got, want)
 		}
-		req.Topics = []kmsg.ProduceRequestTopic{{Topic: "t", TopicID: topics[0].TopicID,
-			Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
-		if resp, err := req.RequestWith(t.Context(), b.client.SeedBrokers()[0]); err != nil || resp.Topics[0].Partitions[0].ErrorCode != 0 {
-			t.Fatalf("producing timestamp %d: %+v, %v", ms, resp, err)
-		}
-		want += fmt.Sprint(ms, " ")
-	}
-	if got := b.ok("", "cat", "t", "-e", "-f", "%d ").stdout; got != want {
-		t.Errorf("%s, want %s", got, want)
-	}
+	})
 }
 
 // The last batch holds a record without a key. Compaction removes that and keeps the batch, empty.
 func TestCatEndsAtEmptiedBatch(t *testing.T) {
-	t.Parallel()
-	b := startCluster(t, embedded.Config("log.cleaner.backoff.ms", "20"), embedded.Topic("t", 1, "max.compaction.lag.ms=1", "segment.ms=1"))
-	b.ok("", "put", "t", "-k", "k", "kept")
-	b.ok("", "put", "t", "removed")
-	compact := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}
-	if altered, err := kadm.NewClient(b.client).AlterTopicConfigs(t.Context(), compact, "t"); err != nil || altered[0].Err != nil {
-		t.Fatal(altered, err)
-	}
-	wait.Until(b.t, "compaction", func() bool { return b.ok("", "cat", "t", "-e").stdout == "kept\n" })
+	virtual.Parallel(t, func(t *testing.T) {
+		b := startCluster(t, embedded.Config("log.cleaner.backoff.ms", "20"), embedded.Topic("t", 1, "max.compaction.lag.ms=1", "segment.ms=1"))
+		b.ok("", "put", "t", "-k", "k", "kept")
+		b.ok("", "put", "t", "removed")
+		compact := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}
+		if altered, err := b.Admin.AlterTopicConfigs(t.Context(), compact, "t"); err != nil || altered[0].Err != nil {
+			t.Fatal(altered, err)
+		}
+		b.until("compaction", func() bool { return b.ok("", "cat", "t", "-e").stdout == "kept\n" })
+	})
 }
 
 func TestCatFollowsChanges(t *testing.T) {
-	t.Parallel()
-	b := startCluster(t, embedded.Topic("t", 1))
-	cat := b.start("cat", "t", "-n", "4", "--timeout", "1m")
-	put := func(partition, value string) {
-		b.ok("", "put", "t", "-p", partition, value)
-		wait.Until(b.t, value, func() bool { return strings.Contains(cat.stdout.String(), value) })
-	}
-	put("0", "first")
-	if added, err := kadm.NewClient(b.client).CreatePartitions(t.Context(), 1, "t"); err != nil || added.Error() != nil {
-		t.Fatal(err, added.Error())
-	}
-	put("1", "added")
-	b.ok("", "topic", "rm", "t")
-	b.ok("", "topic", "create", "t", "-p", "3")
-	put("0", "recreated")
-	put("2", "last")
-	want := outcome{stdout: "first\nadded\nrecreated\nlast\n", stderr: "warning: topic \"t\" was deleted and recreated; reading the new topic from its start\n"}
-	if got := cat.wait(); got != want {
-		t.Errorf("%+v, want %+v", got, want)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		b := startCluster(t, embedded.Topic("t", 1))
+		cat := b.start("cat", "t", "-n", "4", "--timeout", "1m")
+		put := func(partition, value string) {
+			b.ok("", "put", "t", "-p", partition, value)
+			wait.Until(b.t, value, func() bool { return strings.Contains(cat.stdout.String(), value) })
+		}
+		put("0", "first")
+		if added, err := b.Admin.CreatePartitions(t.Context(), 1, "t"); err != nil || added.Error() != nil {
+			t.Fatal(err, added.Error())
+		}
+		put("1", "added")
+		b.ok("", "topic", "rm", "t")
+		b.ok("", "topic", "create", "t", "-p", "3")
+		put("0", "recreated")
+		put("2", "last")
+		want := outcome{stdout: "first\nadded\nrecreated\nlast\n", stderr: "warning: topic \"t\" was deleted and recreated; reading the new topic from its start\n"}
+		if got := cat.wait(); got != want {
+			t.Errorf("%+v, want %+v", got, want)
+		}
+	})
 }
 
 func TestCatReportsDeletedTopic(t *testing.T) {
-	t.Parallel()
-	b := startCluster(t, embedded.Topic("t", 1))
-	b.ok("", "put", "t", "first")
-	cat := b.start("cat", "t", "--timeout", "2s")
-	wait.Until(b.t, "the record", func() bool { return cat.stdout.String() != "" })
-	b.ok("", "topic", "rm", "t")
-	if got := cat.wait(); got.status != command.StatusError || got.stderr != "moldau: topic \"t\" was deleted while it was being read\n" {
-		t.Errorf("%+v", got)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		b := startCluster(t, embedded.Topic("t", 1))
+		b.ok("", "put", "t", "first")
+		cat := b.start("cat", "t", "--timeout", "2s")
+		wait.Until(b.t, "the record", func() bool { return cat.stdout.String() != "" })
+		b.ok("", "topic", "rm", "t")
+		if got := cat.wait(); got.status != command.StatusError || got.stderr != "moldau: topic \"t\" was deleted while it was being read\n" {
+			t.Errorf("%+v", got)
+		}
+	})
 }
 
 func TestCatWarnsOfAnOffsetFarPastTheEnd(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t)
-	c.ok("", "put", "t", "a")
-	for _, flag := range []string{"--from", "--until"} {
-		if got := c.ok("", "cat", "t", "-e", flag, "1798305096000").stderr; !strings.Contains(got, flag+" 1798305096000 is an offset, and far past the end") {
-			t.Errorf("%s: %q", flag, got)
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startCluster(t)
+		c.ok("", "put", "t", "a")
+		for _, flag := range []string{"--from", "--until"} {
+			if got := c.ok("", "cat", "t", "-e", flag, "1798305096000").stderr; !strings.Contains(got, flag+" 1798305096000 is an offset, and far past the end") {
+				t.Errorf("%s: %q", flag, got)
+			}
 		}
-	}
+	})
 }

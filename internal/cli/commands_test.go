@@ -3,6 +3,8 @@ package cli
 import (
 	"context"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -10,30 +12,51 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/cli/clitest"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/remote"
+	"github.com/moldau/moldau/test/harness/testclient"
+	"github.com/moldau/moldau/test/harness/testcluster"
+	"github.com/moldau/moldau/test/harness/testnodes"
+	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // commandTimeout turns a command that hangs into a failure.
 const commandTimeout = time.Minute
 
-// testCluster runs commands against an embedded cluster.
+// testCluster runs commands against a cluster.
 type testCluster struct {
+	*testclient.Clients
 	t       *testing.T
 	brokers string
-	client  *kgo.Client
+	nodes   *embedded.Cluster // nil if the test has laid out the nodes
 }
 
 func startCluster(t *testing.T, opts ...embedded.Option) *testCluster {
 	t.Helper()
-	addrs := embedded.Start(t, opts...).Addrs()
-	client, err := kgo.NewClient(kgo.SeedBrokers(addrs...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(client.Close)
-	return &testCluster{t, strings.Join(addrs, ","), client}
+	c := testcluster.Start(t, opts...)
+	return &testCluster{Clients: c.Clients, t: t, brokers: strings.Join(c.Addrs(), ","), nodes: c.Cluster}
+}
+
+// connectTo returns the cluster of a broker that the test has started.
+func connectTo(t *testing.T, address string) *testCluster {
+	t.Helper()
+	return &testCluster{Clients: testclient.Connect(t, kgo.SeedBrokers(address)), t: t, brokers: address}
+}
+
+// newNodes returns a cluster without nodes, with more settings as name, value pairs.
+func newNodes(t *testing.T, settings ...string) *testnodes.Cluster[*broker.Broker] {
+	t.Helper()
+	return testnodes.New(t, broker.NewInProcess, append(settings, "broker.heartbeat.interval.ms", "100")...)
+}
+
+// writeTemp returns the path of a new file.
+func writeTemp(t *testing.T, name, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	testclient.Must(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
 }
 
 // outcome is what a command printed, and its exit status.
@@ -82,4 +105,27 @@ func (c *testCluster) ok(stdin string, args ...string) outcome {
 		c.t.Fatalf("moldau %s: status %d: %s", strings.Join(args, " "), got.status, got.stderr)
 	}
 	return got
+}
+
+// pollState is wait.UntilState for a costly check, such as a whole command. In virtual time a check
+// takes none, so the pauses of package wait would not grow.
+func pollState(t wait.T, what string, observe func() (done bool, state any)) {
+	t.Helper()
+	var pause time.Duration
+	wait.UntilState(t, what, func() (bool, any) {
+		time.Sleep(pause)
+		pause = min(2*pause+5*time.Millisecond, 500*time.Millisecond)
+		return observe()
+	})
+}
+
+// poll is pollState for a check without a state to report.
+func poll(t wait.T, what string, done func() bool) {
+	t.Helper()
+	pollState(t, what, func() (bool, any) { return done(), "not met" })
+}
+
+func (c *testCluster) until(what string, done func() bool) {
+	c.t.Helper()
+	poll(c.t, what, done)
 }

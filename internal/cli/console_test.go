@@ -17,6 +17,8 @@ import (
 	"github.com/moldau/moldau/internal/cli/clitest"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/security/certs"
+	"github.com/moldau/moldau/test/harness/testcluster"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -73,17 +75,11 @@ func startConsoleIn(t *testing.T, environ []string, args ...string) string {
 	return strings.TrimSpace(stdout.String())
 }
 
-func TestConsoleActsAsTheOperatorOnlyOnRequest(t *testing.T) {
+// In virtual time, the dialer that package clientsec adds to a login would replace the console's, which has TLS.
+func TestRealConsoleActsAsTheOperatorOnlyOnRequest(t *testing.T) {
 	t.Parallel()
-	cluster := embedded.Start(t, embedded.TLS(), embedded.User("ops", "ops-secret"), embedded.User("ann", "ann-secret"))
-	var properties strings.Builder
-	for name, value := range cluster.ClientProperties("ops") {
-		fmt.Fprintf(&properties, "%s=%s\n", name, strings.ReplaceAll(value, "\n", `\n`))
-	}
-	file := filepath.Join(t.TempDir(), "client.properties")
-	if err := os.WriteFile(file, []byte(properties.String()), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	cluster := testcluster.Start(t, embedded.TLS(), embedded.User("ops", "ops-secret"), embedded.User("ann", "ann-secret"))
+	file := propertiesFile(t, cluster.ClientProperties("ops"))
 	shared, personal := startConsole(t, "--command-config", file), startConsole(t, "--command-config", file, "--as-me")
 	for _, c := range []struct{ url, login, want string }{
 		{shared + "/api/v1/cluster/health", "", "401 "},
@@ -99,61 +95,63 @@ func TestConsoleActsAsTheOperatorOnlyOnRequest(t *testing.T) {
 }
 
 func TestConsoleDoesNotShareAClientCertificate(t *testing.T) {
-	t.Parallel()
-	authority, err := certs.NewAuthority("test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := authority.Issue(certs.Request{Subject: pkix.Name{CommonName: "ops"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), "ops.pem")
-	if err := os.WriteFile(file, pair.Keystore(), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	got := startCluster(t).run("", "console", "--listen", "127.0.0.1:0", "--tls-cert", file, "--tls-key", file)
-	if got.status != command.StatusUsage || !strings.Contains(got.stderr, "every visitor would act with the client certificate") {
-		t.Errorf("status %d: %s", got.status, got.stderr)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		authority, err := certs.NewAuthority("test")
+		if err != nil {
+			t.Fatal(err)
+		}
+		pair, err := authority.Issue(certs.Request{Subject: pkix.Name{CommonName: "ops"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		file := filepath.Join(t.TempDir(), "ops.pem")
+		if err := os.WriteFile(file, pair.Keystore(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got := startCluster(t).run("", "console", "--listen", "127.0.0.1:0", "--tls-cert", file, "--tls-key", file)
+		if got.status != command.StatusUsage || !strings.Contains(got.stderr, "every visitor would act with the client certificate") {
+			t.Errorf("status %d: %s", got.status, got.stderr)
+		}
+	})
 }
 
 func TestConsoleServesContexts(t *testing.T) {
-	t.Parallel()
-	open, secured := embedded.Start(t, embedded.Topic("opens", 1)), embedded.Start(t, embedded.User("ops", "ops-secret"))
-	home := t.TempDir()
-	environ := []string{"XDG_CONFIG_HOME=" + home, "MOLDAU_SASL_PASSWORD=ops-secret"}
-	run := func(args ...string) string {
-		var out clitest.Buffer
-		status := (&Program{Stdout: &out, Stderr: &out, Environ: environ}).Main(t.Context(), args)
-		return fmt.Sprint(status, " ", out.String())
-	}
-	run("ctx", "add", "eu/test", "-b", open.Addrs()[0], "--connect-url", "http://connect.invalid")
-	run("ctx", "add", "prod", "-b", "SASL_PLAINTEXT://"+secured.Addrs()[0])
-	url := startConsoleIn(t, environ, "--clusters", "test=eu/test,prod", "--read-only-clusters", "prod")
-	for path, want := range map[string]string{
-		"/api/v1/topics":                "opens",
-		"/clusters/test/api/v1/session": `"read_only":false,"registry":false,"connect":true`,
-		"/clusters/prod/api/v1/session": `"read_only":true,"registry":false,"connect":false`,
-		"/clusters/prod/api/v1/topics":  "401 ",
-	} {
-		if got, err := getText(url+path, ""); !strings.Contains(got, want) {
-			t.Errorf("%s: %s, %v; want %s", path, got, err, want)
+	virtual.Parallel(t, func(t *testing.T) {
+		open, secured := testcluster.Start(t, embedded.Topic("opens", 1)), testcluster.Start(t, embedded.User("ops", "ops-secret"))
+		home := t.TempDir()
+		environ := []string{"XDG_CONFIG_HOME=" + home, "MOLDAU_SASL_PASSWORD=ops-secret"}
+		run := func(args ...string) string {
+			var out clitest.Buffer
+			status := (&Program{Stdout: &out, Stderr: &out, Environ: environ}).Main(t.Context(), args)
+			return fmt.Sprint(status, " ", out.String())
 		}
-	}
-	for args, want := range map[string]string{
-		"prod,prod":                      "twice",
-		"prod,live=prod":                 "the same brokers",
-		"eu/test":                        "NAME=CONTEXT",
-		"prdo":                           `context "prdo" does not exist`,
-		"prod --sasl-user ops":           "cannot be used with --clusters",
-		"prod --as-me":                   "has no login",
-		"prod --read-only-clusters prdo": "not one of --clusters",
-		"prod --masking-file=":           "is empty",
-		"prod --masking-file none.yaml":  "cannot read the masking rules",
-	} {
-		if got := run(strings.Fields("console --listen 127.0.0.1:0 --clusters " + args)...); !strings.Contains(got, want) {
-			t.Errorf("--clusters %s: %s; want %s", args, got, want)
+		run("ctx", "add", "eu/test", "-b", open.Addrs()[0], "--connect-url", "http://connect.invalid")
+		run("ctx", "add", "prod", "-b", "SASL_PLAINTEXT://"+secured.Addrs()[0])
+		url := startConsoleIn(t, environ, "--clusters", "test=eu/test,prod", "--read-only-clusters", "prod")
+		for path, want := range map[string]string{
+			"/api/v1/topics":                "opens",
+			"/clusters/test/api/v1/session": `"read_only":false,"registry":false,"connect":true`,
+			"/clusters/prod/api/v1/session": `"read_only":true,"registry":false,"connect":false`,
+			"/clusters/prod/api/v1/topics":  "401 ",
+		} {
+			if got, err := getText(url+path, ""); !strings.Contains(got, want) {
+				t.Errorf("%s: %s, %v; want %s", path, got, err, want)
+			}
 		}
-	}
+		for args, want := range map[string]string{
+			"prod,prod":                      "twice",
+			"prod,live=prod":                 "the same brokers",
+			"eu/test":                        "NAME=CONTEXT",
+			"prdo":                           `context "prdo" does not exist`,
+			"prod --sasl-user ops":           "cannot be used with --clusters",
+			"prod --as-me":                   "has no login",
+			"prod --read-only-clusters prdo": "not one of --clusters",
+			"prod --masking-file=":           "is empty",
+			"prod --masking-file none.yaml":  "cannot read the masking rules",
+		} {
+			if got := run(strings.Fields("console --listen 127.0.0.1:0 --clusters " + args)...); !strings.Contains(got, want) {
+				t.Errorf("--clusters %s: %s; want %s", args, got, want)
+			}
+		}
+	})
 }

@@ -2,7 +2,7 @@
 // connectors.
 //
 // The subcommands are in the packages below it whose names end in cmd, one for each noun or for a
-// few related nouns. They build on five shared packages:
+// few related nouns. They build on six shared packages:
 //
 //   - command has the environment of a command, its errors and exit statuses, prompts and common
 //     flags.
@@ -10,6 +10,7 @@
 //     terminal.
 //   - remote connects to brokers, Connect workers and schema registries, and reads the user's
 //     contexts.
+//   - host has what a node takes from its machine and its process.
 //   - reassign starts and follows moves of replicas.
 //   - recordview selects, decodes and prints records.
 //
@@ -21,5 +22,6 @@
 //
 // The tests in this package drive the whole program, with scripts and embedded clusters. They are
 // in one place so that only one test binary links the connectors and an embedded cluster. Unit
-// tests are beside their code.
+// tests are beside their code. The scripts of testdata/script and testdata/kafka run moldau in the
+// test's process, in virtual time; those of testdata/process and testdata/kafka-process start it.
 package cli

@@ -16,13 +16,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/base/sockets"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 	"github.com/moldau/moldau/internal/kafka/wire"
 	"github.com/moldau/moldau/internal/storage/vfs"
-	"github.com/moldau/moldau/test/harness/wait"
+	"github.com/moldau/moldau/test/harness/testcluster"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -70,14 +72,14 @@ func routed(routes map[string]string) dialFunc {
 		if address == "" {
 			return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
 		}
-		return new(net.Dialer).DialContext(ctx, network, address)
+		return sockets.Dial(ctx, network, address)
 	}
 }
 
 // rewriting dials connections on which edit sees, and can change, every flexible response.
 func rewriting(edit func(kmsg.Response)) dialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		conn, err := sockets.Dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
@@ -139,185 +141,196 @@ func onHosts(edit func(*wire.HostReport)) dialFunc {
 }
 
 func TestDoctorOnlyReads(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, embedded.Nodes(3), embedded.Topic("t", 1))
-	c.beginTxn("open", "a")
-	c.ok("", "group", "reset", "g", "t:0=0", "--create", "--yes")
-	checks := c.diagnose(rewriting(func(resp kmsg.Response) {
-		name := kmsg.NameForKey(resp.Key())
-		if carrier, ok := resp.(*kmsg.AlterReplicaLogDirsResponse); ok && len(carrier.Topics) == 0 {
-			// Every other command for links fails without a name.
-			if outcome, _ := linkapi.OutcomeField.Get(&carrier.UnknownTags); outcome != nil && outcome.ErrorCode == 0 {
-				name = "ListLinks"
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Nodes(3), embedded.Topic("t", 1))
+		c.beginTxn("open", "a")
+		c.ok("", "group", "reset", "g", "t:0=0", "--create", "--yes")
+		checks := c.diagnose(rewriting(func(resp kmsg.Response) {
+			name := kmsg.NameForKey(resp.Key())
+			if carrier, ok := resp.(*kmsg.AlterReplicaLogDirsResponse); ok && len(carrier.Topics) == 0 {
+				// Every other command for links fails without a name.
+				if outcome, _ := linkapi.OutcomeField.Get(&carrier.UnknownTags); outcome != nil && outcome.ErrorCode == 0 {
+					name = "ListLinks"
+				}
+			}
+			if !strings.Contains(name, "Describe") && !strings.HasPrefix(name, "List") && !slices.Contains([]string{"Metadata", "FindCoordinator", "OffsetFetch", "Fetch"}, name) {
+				t.Errorf("doctor sent %s", name)
+			}
+		}))
+		for _, name := range []string{"addresses", "clocks", "cluster", "disks", "replicas", "transactions", "groups"} {
+			if checks[name].Status != admin.CheckOK {
+				t.Errorf("%s: %+v", name, checks[name])
 			}
 		}
-		if !strings.Contains(name, "Describe") && !strings.HasPrefix(name, "List") && !slices.Contains([]string{"Metadata", "FindCoordinator", "OffsetFetch", "Fetch"}, name) {
-			t.Errorf("doctor sent %s", name)
-		}
-	}))
-	for _, name := range []string{"addresses", "clocks", "cluster", "disks", "replicas", "transactions", "groups"} {
-		if checks[name].Status != admin.CheckOK {
-			t.Errorf("%s: %+v", name, checks[name])
-		}
-	}
+	})
 }
 
 func TestDoctorFindsWrongAddresses(t *testing.T) {
-	t.Parallel()
-	one, three := startCluster(t), startCluster(t, embedded.Nodes(3))
-	addrs := strings.Split(three.brokers, ",")
-	const forwarded = "gateway.test:19092"
+	virtual.Parallel(t, func(t *testing.T) {
+		one, three := startCluster(t), startCluster(t, embedded.Nodes(3))
+		addrs := strings.Split(three.brokers, ",")
+		const forwarded = "gateway.test:19092"
 
-	checks := one.diagnose(routed(map[string]string{forwarded: one.brokers, one.brokers: ""}), "-b", forwarded)
-	finding(t, checks["addresses"], admin.CheckProblem, "broker 1 advertises "+one.brokers+", which cannot be reached from here (connection refused)", "--override advertised.listeners=")
-	if checks["groups"].Status != admin.CheckSkipped || checks["clocks"].Status != admin.CheckSkipped {
-		t.Errorf("checks without a broker: %+v", checks)
-	}
-	checks = one.diagnose(routed(map[string]string{forwarded: one.brokers}), "-b", forwarded)
-	finding(t, checks["addresses"], admin.CheckWarning, "works only on its own machine", "advertised.listeners=")
-	checks = one.diagnose(routed(map[string]string{forwarded: one.brokers, one.brokers: addrs[0]}), "-b", forwarded)
-	finding(t, checks["addresses"], admin.CheckProblem, "leads to a broker of another cluster", "advertised.listeners=")
-	checks = three.diagnose(routed(map[string]string{addrs[2]: addrs[1]}), "-b", addrs[0])
-	finding(t, checks["addresses"], admin.CheckProblem, "broker 3 advertises "+addrs[2]+", which leads to broker 2", "advertised.listeners=LISTENER://HOST:PORT")
+		checks := one.diagnose(routed(map[string]string{forwarded: one.brokers, one.brokers: ""}), "-b", forwarded)
+		finding(t, checks["addresses"], admin.CheckProblem, "broker 1 advertises "+one.brokers+", which cannot be reached from here (connection refused)", "--override advertised.listeners=")
+		if checks["groups"].Status != admin.CheckSkipped || checks["clocks"].Status != admin.CheckSkipped {
+			t.Errorf("checks without a broker: %+v", checks)
+		}
+		checks = one.diagnose(routed(map[string]string{forwarded: one.brokers}), "-b", forwarded)
+		finding(t, checks["addresses"], admin.CheckWarning, "works only on its own machine", "advertised.listeners=")
+		checks = one.diagnose(routed(map[string]string{forwarded: one.brokers, one.brokers: addrs[0]}), "-b", forwarded)
+		finding(t, checks["addresses"], admin.CheckProblem, "leads to a broker of another cluster", "advertised.listeners=")
+		checks = three.diagnose(routed(map[string]string{addrs[2]: addrs[1]}), "-b", addrs[0])
+		finding(t, checks["addresses"], admin.CheckProblem, "broker 3 advertises "+addrs[2]+", which leads to broker 2", "advertised.listeners=LISTENER://HOST:PORT")
+	})
 }
 
 // Apache Kafka sends no host report, so it has to be recognized by whose configs it describes.
 func TestDoctorWithoutHostReports(t *testing.T) {
-	t.Parallel()
-	addrs := embedded.Start(t, embedded.Nodes(3)).Addrs()
-	c := &testCluster{t: t, brokers: addrs[0]}
-	plain := rewriting(func(resp kmsg.Response) {
-		if resp, ok := resp.(*kmsg.DescribeClusterResponse); ok {
-			resp.UnknownTags = kmsg.Tags{}
+	virtual.Parallel(t, func(t *testing.T) {
+		addrs := testcluster.Start(t, embedded.Nodes(3)).Addrs()
+		c := connectTo(t, addrs[0])
+		plain := rewriting(func(resp kmsg.Response) {
+			if resp, ok := resp.(*kmsg.DescribeClusterResponse); ok {
+				resp.UnknownTags = kmsg.Tags{}
+			}
+		})
+		checks := c.diagnose(func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == addrs[2] {
+				address = addrs[1]
+			}
+			return plain(ctx, network, address)
+		})
+		finding(t, checks["addresses"], admin.CheckProblem, "broker 3 advertises "+addrs[2]+", which leads to another broker", "advertised.listeners=")
+		for _, name := range []string{"clocks", "file-limits"} {
+			if check := checks[name]; check.Status != admin.CheckSkipped || !strings.Contains(check.Summary, "Apache Kafka") {
+				t.Errorf("%+v", check)
+			}
 		}
 	})
-	checks := c.diagnose(func(ctx context.Context, network, address string) (net.Conn, error) {
-		if address == addrs[2] {
-			address = addrs[1]
-		}
-		return plain(ctx, network, address)
-	})
-	finding(t, checks["addresses"], admin.CheckProblem, "broker 3 advertises "+addrs[2]+", which leads to another broker", "advertised.listeners=")
-	for _, name := range []string{"clocks", "file-limits"} {
-		if check := checks[name]; check.Status != admin.CheckSkipped || !strings.Contains(check.Summary, "Apache Kafka") {
-			t.Errorf("%+v", check)
-		}
-	}
 }
 
 func TestDoctorFindsLowDisk(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, embedded.Topic("small", 1), embedded.Topic("t", 1))
-	c.ok("a\n", "put", "small")
-	c.write(0, 4096, time.Now())
-	withFree := func(bytes int64) admin.Check {
-		return c.diagnose(rewriting(func(resp kmsg.Response) {
-			if resp, ok := resp.(*kmsg.DescribeLogDirsResponse); ok {
-				resp.Dirs[0].TotalBytes, resp.Dirs[0].UsableBytes = 100<<30, bytes
-			}
-		}), "--min-free", "10")["disks"]
-	}
-	if check := withFree(10 << 30); check.Status != admin.CheckOK || check.Summary != "the fullest has 10% free" {
-		t.Errorf("%+v", check)
-	}
-	finding(t, withFree(9<<30), admin.CheckWarning, "of broker 1 has 9.0 GiB free, 9.0% of its disk", "moldau topic alter t -c retention.bytes=")
-	finding(t, withFree(1<<20), admin.CheckProblem, "writes are rejected", "moldau topic alter t -c retention.bytes=")
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic("small", 1), embedded.Topic("t", 1))
+		c.ok("a\n", "put", "small")
+		c.write(0, 4096, time.Now())
+		withFree := func(bytes int64) admin.Check {
+			return c.diagnose(rewriting(func(resp kmsg.Response) {
+				if resp, ok := resp.(*kmsg.DescribeLogDirsResponse); ok {
+					resp.Dirs[0].TotalBytes, resp.Dirs[0].UsableBytes = 100<<30, bytes
+				}
+			}), "--min-free", "10")["disks"]
+		}
+		if check := withFree(10 << 30); check.Status != admin.CheckOK || check.Summary != "the fullest has 10% free" {
+			t.Errorf("%+v", check)
+		}
+		finding(t, withFree(9<<30), admin.CheckWarning, "of broker 1 has 9.0 GiB free, 9.0% of its disk", "moldau topic alter t -c retention.bytes=")
+		finding(t, withFree(1<<20), admin.CheckProblem, "writes are rejected", "moldau topic alter t -c retention.bytes=")
+	})
 }
 
 func TestDoctorFindsLowFileLimit(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t)
-	checks := c.diagnose(onHosts(func(r *wire.HostReport) {
-		if r.OpenFilesMax != int64(vfs.OpenFilesMax()) {
-			t.Errorf("the broker reports a limit of %d", r.OpenFilesMax)
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startCluster(t)
+		checks := c.diagnose(onHosts(func(r *wire.HostReport) {
+			if r.OpenFilesMax != int64(vfs.OpenFilesMax()) {
+				t.Errorf("the broker reports a limit of %d", r.OpenFilesMax)
+			}
+			r.OpenFilesMax = 1024
+		}))
+		finding(t, checks["file-limits"], admin.CheckWarning, "broker 1 can open only 1024 files", "ulimit -n 100000")
+		if check := c.diagnose(onHosts(func(r *wire.HostReport) { r.OpenFilesMax = 16_384 }))["file-limits"]; check.Status != admin.CheckOK {
+			t.Errorf("%+v", check)
 		}
-		r.OpenFilesMax = 1024
-	}))
-	finding(t, checks["file-limits"], admin.CheckWarning, "broker 1 can open only 1024 files", "ulimit -n 100000")
-	if check := c.diagnose(onHosts(func(r *wire.HostReport) { r.OpenFilesMax = 16_384 }))["file-limits"]; check.Status != admin.CheckOK {
-		t.Errorf("%+v", check)
-	}
+	})
 }
 
 func TestDoctorFindsClockSkew(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, embedded.Nodes(3))
-	const skewMs = (3*3600 + 30) * 1000 // the 30 seconds allow for the time of the request
-	checks := c.diagnose(onHosts(func(r *wire.HostReport) {
-		if r.Node == 2 {
-			r.TimeMs -= skewMs
-		}
-	}))
-	finding(t, checks["clocks"], admin.CheckProblem, "the clock of broker 2 is 3h00m behind", "timedatectl set-ntp true on its machine")
-	checks = c.diagnose(onHosts(func(r *wire.HostReport) { r.TimeMs += skewMs }))
-	finding(t, checks["clocks"], admin.CheckProblem, "the clocks of all brokers agree, but are 3h00m ahead", "timedatectl set-ntp true on this machine")
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Nodes(3))
+		const skewMs = (3*3600 + 30) * 1000 // the 30 seconds allow for the time of the request
+		checks := c.diagnose(onHosts(func(r *wire.HostReport) {
+			if r.Node == 2 {
+				r.TimeMs -= skewMs
+			}
+		}))
+		finding(t, checks["clocks"], admin.CheckProblem, "the clock of broker 2 is 3h00m behind", "timedatectl set-ntp true on its machine")
+		checks = c.diagnose(onHosts(func(r *wire.HostReport) { r.TimeMs += skewMs }))
+		finding(t, checks["clocks"], admin.CheckProblem, "the clocks of all brokers agree, but are 3h00m ahead", "timedatectl set-ntp true on this machine")
+	})
 }
 
 func TestDoctorFindsSingleReplicas(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, embedded.Nodes(3))
-	c.ok("", "topic", "create", "lonely", "-r", "1")
-	wait.Until(c.t, "the topic", func() bool { return c.diagnose(nil)["replicas"].Status != admin.CheckOK })
-	finding(t, c.diagnose(nil)["replicas"], admin.CheckWarning, "): lonely", "run moldau cluster replicate -r 3,")
-	c.ok("", "cluster", "replicate", "-r", "3")
-	wait.Until(c.t, "the replicas", func() bool { return c.diagnose(nil)["replicas"].Status == admin.CheckOK })
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Nodes(3))
+		c.ok("", "topic", "create", "lonely", "-r", "1")
+		c.until("the topic", func() bool { return c.diagnose(nil)["replicas"].Status != admin.CheckOK })
+		finding(t, c.diagnose(nil)["replicas"], admin.CheckWarning, "): lonely", "run moldau cluster replicate -r 3,")
+		c.ok("", "cluster", "replicate", "-r", "3")
+		c.until("the replicas", func() bool { return c.diagnose(nil)["replicas"].Status == admin.CheckOK })
+	})
 }
 
 func TestDoctorFindsHangingTransaction(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, unverified, embedded.Topic("t", 2))
-	c.hang(1, hangingProducerID)
-	c.fix(finding(t, c.diagnose(nil)["transactions"], admin.CheckProblem, "producer 9000 has a hanging transaction", "moldau txn abort t --partition 1 --start-offset 0"))
-	if check := c.diagnose(nil)["transactions"]; check.Status != admin.CheckOK {
-		t.Errorf("after the fix: %+v", check)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startCluster(t, unverified, embedded.Topic("t", 2))
+		c.hang(1, hangingProducerID)
+		c.fix(finding(t, c.diagnose(nil)["transactions"], admin.CheckProblem, "producer 9000 has a hanging transaction", "moldau txn abort t --partition 1 --start-offset 0"))
+		if check := c.diagnose(nil)["transactions"]; check.Status != admin.CheckOK {
+			t.Errorf("after the fix: %+v", check)
+		}
+	})
 }
 
 func TestDoctorFindsStuckGroups(t *testing.T) {
-	t.Parallel()
-	for _, groupType := range []string{"classic", "consumer"} {
-		c := startCluster(t, embedded.Topic("t", 1))
-		c.write(0, 1, time.Now().Add(-time.Hour), time.Now())
-		c.ok("", "group", "reset", "g", "t:0=0", "--create", "--yes")
-		finding(t, c.diagnose(nil)["groups"], admin.CheckWarning, `group "g" has no members, and unread records in t-0 that are up to 1h0`, "moldau group rm g")
-		member := c.join(groupType, "g")
-		stuck := finding(t, c.diagnose(nil, "--watch", "10ms")["groups"], admin.CheckProblem, `group "g" has committed nothing for 10ms in t-0`, "moldau group reset g t:0 --to 1 --yes")
-		member.Close()
-		c.fix(stuck)
-		if check := c.diagnose(nil)["groups"]; check.Status != admin.CheckOK {
-			t.Errorf("%s, after the fix: %+v", groupType, check)
+	virtual.Parallel(t, func(t *testing.T) {
+		for _, groupType := range []string{"classic", "consumer"} {
+			c := startCluster(t, embedded.Topic("t", 1))
+			c.write(0, 1, time.Now().Add(-time.Hour), time.Now())
+			c.ok("", "group", "reset", "g", "t:0=0", "--create", "--yes")
+			finding(t, c.diagnose(nil)["groups"], admin.CheckWarning, `group "g" has no members, and unread records in t-0 that are up to 1h0`, "moldau group rm g")
+			member := c.join(groupType, "g")
+			stuck := finding(t, c.diagnose(nil, "--watch", "10ms")["groups"], admin.CheckProblem, `group "g" has committed nothing for 10ms in t-0`, "moldau group reset g t:0 --to 1 --yes")
+			member.Close()
+			c.fix(stuck)
+			if check := c.diagnose(nil)["groups"]; check.Status != admin.CheckOK {
+				t.Errorf("%s, after the fix: %+v", groupType, check)
+			}
 		}
-	}
+	})
 }
 
 // A group that works through old records is behind, but not stuck.
 func TestDoctorPassesAGroupThatCommits(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, embedded.Topic("t", 1))
-	old := time.Now().Add(-time.Hour)
-	c.write(0, 1, old, old)
-	c.ok("", "group", "reset", "g", "t:0=0", "--create", "--yes")
-	member := c.join("classic", "g")
-	commit := sync.OnceValue(func() error { return member.CommitRecords(t.Context(), &kgo.Record{Topic: "t", LeaderEpoch: -1}) })
-	checks := c.diagnose(rewriting(func(resp kmsg.Response) {
-		if resp.Key() == kmsg.Fetch.Int16() { // doctor has read the offsets once
-			_ = commit()
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic("t", 1))
+		old := time.Now().Add(-time.Hour)
+		c.write(0, 1, old, old)
+		c.ok("", "group", "reset", "g", "t:0=0", "--create", "--yes")
+		member := c.join("classic", "g")
+		commit := sync.OnceValue(func() error { return member.CommitRecords(t.Context(), &kgo.Record{Topic: "t", LeaderEpoch: -1}) })
+		checks := c.diagnose(rewriting(func(resp kmsg.Response) {
+			if resp.Key() == kmsg.Fetch.Int16() { // doctor has read the offsets once
+				_ = commit()
+			}
+		}))
+		if err := commit(); err != nil {
+			t.Fatal(err)
 		}
-	}))
-	if err := commit(); err != nil {
-		t.Fatal(err)
-	}
-	finding(t, checks["groups"], admin.CheckWarning, `group "g" is behind, with unread records in t-0`, "moldau group describe g")
+		finding(t, checks["groups"], admin.CheckWarning, `group "g" is behind, with unread records in t-0`, "moldau group describe g")
+	})
 }
 
 func TestDoctorFindsAnEndlessRebalance(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, embedded.Topic("t", 1))
-	join := kmsg.NewPtrJoinGroupRequest() // of a leader that never sends the assignment
-	join.Group, join.ProtocolType, join.InstanceID = "g", "consumer", new("one")
-	join.SessionTimeoutMillis, join.RebalanceTimeoutMillis, join.Protocols = 300_000, 300_000, []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
-	if resp, err := join.RequestWith(t.Context(), c.client); err != nil || resp.ErrorCode != 0 {
-		t.Fatalf("%+v, %v", resp, err)
-	}
-	finding(t, c.diagnose(nil, "--watch", "10ms")["groups"], admin.CheckProblem, `group "g" has been rebalancing`, "moldau group describe g")
+	virtual.Parallel(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic("t", 1))
+		join := kmsg.NewPtrJoinGroupRequest() // of a leader that never sends the assignment
+		join.Group, join.ProtocolType, join.InstanceID = "g", "consumer", new("one")
+		join.SessionTimeoutMillis, join.RebalanceTimeoutMillis, join.Protocols = 300_000, 300_000, []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
+		if resp, err := join.RequestWith(t.Context(), c.Client); err != nil || resp.ErrorCode != 0 {
+			t.Fatalf("%+v, %v", resp, err)
+		}
+		finding(t, c.diagnose(nil, "--watch", "10ms")["groups"], admin.CheckProblem, `group "g" has been rebalancing`, "moldau group describe g")
+	})
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/cli/remote"
-	"github.com/moldau/moldau/test/harness/wait"
 )
 
 // A ptyCommand is a command whose three streams are one terminal.
@@ -26,20 +25,14 @@ type ptyCommand struct {
 
 func (c *testCluster) startOnPTY(columns uint16, args ...string) *ptyCommand {
 	c.t.Helper()
-	must := func(err error) {
-		c.t.Helper()
-		if err != nil {
-			c.t.Fatal(err)
-		}
-	}
 	outer, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	must(err)
-	must(unix.IoctlSetPointerInt(int(outer.Fd()), unix.TIOCSPTLCK, 0))
-	must(unix.IoctlSetWinsize(int(outer.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: columns}))
+	c.Must(err)
+	c.Must(unix.IoctlSetPointerInt(int(outer.Fd()), unix.TIOCSPTLCK, 0))
+	c.Must(unix.IoctlSetWinsize(int(outer.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: columns}))
 	number, err := unix.IoctlGetInt(int(outer.Fd()), unix.TIOCGPTN)
-	must(err)
+	c.Must(err)
 	inner, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	must(err)
+	c.Must(err)
 
 	r := &ptyCommand{keyboard: outer, status: make(chan int, 1)}
 	p := &Program{Stdin: inner, Stdout: inner, Stderr: inner, Environ: []string{remote.BrokersEnv + "=" + c.brokers, "TERM=xterm"}}
@@ -61,13 +54,13 @@ func (c *testCluster) startOnPTY(columns uint16, args ...string) *ptyCommand {
 
 func (c *testCluster) typeAfter(r *ptyCommand, prompt, keys string) {
 	c.t.Helper()
-	wait.Until(c.t, prompt, func() bool { return strings.Contains(r.screen.String(), prompt) })
+	c.until(prompt, func() bool { return strings.Contains(r.screen.String(), prompt) })
 	if _, err := io.WriteString(r.keyboard, keys); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-func TestRemoveAsksOnATerminal(t *testing.T) {
+func TestRealRemoveAsksOnATerminal(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	c.ok("", "topic", "create", "a", "b", "c")
@@ -86,10 +79,10 @@ func TestRemoveAsksOnATerminal(t *testing.T) {
 		t.Errorf("with --yes: %s", r.screen.String())
 	}
 	c.ok("", "topic", "rm", "c")
-	wait.Until(c.t, "all topics to be deleted", func() bool { return c.ok("", "topic", "ls", "-o", "json").stdout == "[]\n" })
+	c.until("all topics to be deleted", func() bool { return c.ok("", "topic", "ls", "-o", "json").stdout == "[]\n" })
 }
 
-func TestDeletingTieredRecordsAsksOnATerminal(t *testing.T) {
+func TestRealDeletingTieredRecordsAsksOnATerminal(t *testing.T) {
 	t.Parallel()
 	c, _ := startTiered(t)
 	c.ok("", "config", "set", "topic", "t", "remote.log.delete.on.disable=true")
@@ -111,7 +104,7 @@ func TestDeletingTieredRecordsAsksOnATerminal(t *testing.T) {
 	}
 }
 
-func TestOutputFitsTheTerminal(t *testing.T) {
+func TestRealOutputFitsTheTerminal(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	c.ok("", "topic", "create", strings.Repeat("n", 60), "-c", "cleanup.policy=compact")
@@ -132,7 +125,7 @@ func TestOutputFitsTheTerminal(t *testing.T) {
 	}
 }
 
-func TestKeysEndTop(t *testing.T) {
+func TestRealKeysEndTop(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	const ctrlC = "\x03"

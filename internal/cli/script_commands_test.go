@@ -3,33 +3,42 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"log"
-	"log/slog"
+	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
-	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/broker"
 	"github.com/moldau/moldau/internal/broker/inproc"
+	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/cli/display"
 	"github.com/moldau/moldau/internal/cli/remote"
+	"github.com/moldau/moldau/test/harness/testclient"
+	"github.com/moldau/moldau/test/harness/testnodes"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
-// scriptState is what the commands of one script share. Its zero value is its key.
-type scriptState struct{ cluster *embedded.Cluster }
+// pinnedBucket is the bucket whose format the tests of package bucket pin. Scripts change the working directory.
+var pinnedBucket, _ = filepath.Abs("../storage/bucket/testdata/v1")
 
 // scriptCommands are those that scripts have besides testscript's own.
 var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args []string){
+	"run":       scriptRun,
+	"start":     scriptStart,
+	"finish":    scriptFinish,
+	"interrupt": scriptInterrupt,
+	"input":     scriptInput,
+	"export":    scriptExport,
+
 	// cluster N [NAME=VALUE...] starts N embedded nodes with those settings, and sets $MOLDAU_BROKERS.
 	// user=NAME adds a user with the password "secret" and all rights on the cluster resource.
 	"cluster": func(ts *testscript.TestScript, _ bool, args []string) {
@@ -44,38 +53,32 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 			}
 			opts = append(opts, embedded.Config(name, value))
 		}
-		ts.Value(scriptState{}).(*scriptState).cluster, err = startScriptCluster(ts.Setenv, ts.Defer, opts...)
-		ts.Check(err)
+		startScriptCluster(ts, opts...)
 	},
 
-	// bucket DIR copies the bucket whose format the tests of package bucket pin.
+	// bucket DIR copies pinnedBucket.
 	"bucket": func(ts *testscript.TestScript, _ bool, args []string) {
-		ts.Check(os.CopyFS(ts.MkAbs(args[0]), os.DirFS("../storage/bucket/testdata/v1")))
+		ts.Check(os.CopyFS(ts.MkAbs(args[0]), os.DirFS(pinnedBucket)))
 	},
 
 	// node DIR starts one embedded node on the data in DIR, and sets $MOLDAU_BROKERS.
 	"node": func(ts *testscript.TestScript, _ bool, args []string) {
-		_, err := startScriptCluster(ts.Setenv, ts.Defer, embedded.DataDir(ts.MkAbs(args[0])))
-		ts.Check(err)
+		startScriptCluster(ts, embedded.DataDir(ts.MkAbs(args[0])))
 	},
 
 	// disks DIR,DIR... starts one node with those log.dirs in memory, and sets $MOLDAU_BROKERS.
 	"disks": func(ts *testscript.TestScript, _ bool, args []string) {
-		cluster := &inproc.Cluster[*broker.Broker]{New: broker.NewInProcess, Logger: slog.New(slog.DiscardHandler), Disposable: true}
-		cluster.Settings = inproc.Settings("delete.topic.retention.ms", "3600000")
-		ts.Defer(func() { cluster.Close() })
-		node, err := cluster.Add(1, inproc.Combined)
-		ts.Check(err)
+		nodes := testnodes.New(scriptOf(ts).t, broker.NewInProcess, "delete.topic.retention.ms", "3600000")
+		node := nodes.AddNode(1, inproc.Combined)
 		node.Dir = args[0]
-		ts.Check(node.Start(context.Background()))
-		ts.Setenv(remote.BrokersEnv, node.Addr)
+		nodes.StartNodes(node)
+		export(ts, remote.BrokersEnv, node.Addr)
 	},
 
 	// registry starts a node with a schema registry, and sets $MOLDAU_BROKERS and $MOLDAU_REGISTRY_URL.
 	"registry": func(ts *testscript.TestScript, _ bool, _ []string) {
-		cluster, err := startScriptCluster(ts.Setenv, ts.Defer, embedded.SchemaRegistry())
-		ts.Check(err)
-		ts.Setenv(remote.RegistryURLEnv, cluster.SchemaRegistryURL())
+		startScriptCluster(ts, embedded.SchemaRegistry())
+		export(ts, remote.RegistryURLEnv, scriptOf(ts).cluster.SchemaRegistryURL())
 	},
 
 	"connectworker": startScriptWorker,
@@ -87,7 +90,13 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 	"stopnode": func(ts *testscript.TestScript, _ bool, args []string) {
 		id, err := strconv.Atoi(args[0])
 		ts.Check(err)
-		ts.Check(ts.Value(scriptState{}).(*scriptState).cluster.Stop(id))
+		ts.Check(scriptOf(ts).cluster.Stop(id))
+	},
+
+	// member TYPE GROUP TOPIC joins a classic or consumer group for the rest of a script. It never commits.
+	"member": func(ts *testscript.TestScript, _ bool, args []string) {
+		seeds := kgo.SeedBrokers(strings.Split(ts.Getenv(remote.BrokersEnv), ",")...)
+		testclient.New(scriptOf(ts).t, append(memberOptions(args[0], args[1], args[2]), seeds)...)
 	},
 
 	// hang leaves a transaction hanging in t-0, on a single broker that does not verify transactions.
@@ -95,22 +104,24 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 		ts.Check(writeHanging(context.Background(), ts.Getenv(remote.BrokersEnv), 1, 0, hangingProducerID))
 	},
 
-	// eventually REGEX PROGRAM ARGS... runs a program until it succeeds and its output matches.
+	// eventually REGEX moldau ARGS... runs a command until it succeeds and its output matches.
 	"eventually": func(ts *testscript.TestScript, _ bool, args []string) {
 		want, err := regexp.Compile("(?m)" + args[0])
 		ts.Check(err)
-		await(ts, args, func() bool { return ts.Exec(args[1], args[2:]...) == nil && want.MatchString(ts.ReadFile("stdout")) })
+		var last outcome
+		defer func() { show(ts, last) }()
+		await(ts, args, func() bool {
+			last = runLine(ts, args[1:])
+			return last.status == command.StatusOK && want.MatchString(last.stdout)
+		})
 	},
 
-	// status N PROGRAM ARGS... runs a program, which must exit with that status.
+	// status N moldau ARGS... runs a command, which must exit with that status.
 	"status": func(ts *testscript.TestScript, _ bool, args []string) {
-		err, status := ts.Exec(args[1], args[2:]...), 0
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-			status, err = exit.ExitCode(), nil
-		}
-		ts.Check(err)
-		if strconv.Itoa(status) != args[0] {
-			ts.Fatalf("exit status %d, want %s", status, args[0])
+		got := runLine(ts, args[1:])
+		show(ts, got)
+		if strconv.Itoa(got.status) != args[0] {
+			ts.Fatalf("exit status %d, want %s", got.status, args[0])
 		}
 	},
 
@@ -120,7 +131,7 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 		if match == nil {
 			ts.Fatalf("no match for %s", args[1])
 		}
-		ts.Setenv(args[0], match[1])
+		export(ts, args[0], match[1])
 	},
 
 	// write FILE LINE... writes a file.
@@ -145,17 +156,20 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 		}
 	},
 
-	// webserver http|https sets $WEB to the address of a server of that protocol.
+	// webserver http|https sets $WEB to the address of a server of that protocol, and $WEB_PORT to its port.
 	"webserver": func(ts *testscript.TestScript, _ bool, args []string) {
-		server := httptest.NewUnstartedServer(http.NotFoundHandler())
+		server := virtual.UnstartedServer(scriptOf(ts).t, http.NotFoundHandler())
 		server.Config.ErrorLog = log.New(io.Discard, "", 0)
 		if args[0] == "https" {
 			server.StartTLS()
 		} else {
 			server.Start()
 		}
-		ts.Defer(server.Close)
-		ts.Setenv("WEB", server.Listener.Addr().String())
+		address := server.Listener.Addr().String()
+		_, port, err := net.SplitHostPort(address)
+		ts.Check(err)
+		ts.Setenv("WEB", address)
+		ts.Setenv("WEB_PORT", port)
 	},
 
 	// waitfor FILE [TEXT] waits until a file is there, and TEXT in it.
@@ -176,12 +190,18 @@ var scriptCommands = map[string]func(ts *testscript.TestScript, neg bool, args [
 	},
 }
 
-func await(ts *testscript.TestScript, what []string, done func() bool) {
-	deadline := time.Now().Add(commandTimeout)
-	for pause := 5 * time.Millisecond; !done(); pause = min(2*pause, 200*time.Millisecond) {
-		if time.Now().After(deadline) {
-			ts.Fatalf("timed out waiting for %q", what)
-		}
-		time.Sleep(pause)
-	}
+// startScriptCluster starts a cluster for the rest of a script, and sets $MOLDAU_BROKERS.
+func startScriptCluster(ts *testscript.TestScript, opts ...embedded.Option) {
+	c := startCluster(scriptOf(ts).t, opts...)
+	scriptOf(ts).cluster = c.nodes
+	export(ts, remote.BrokersEnv, c.brokers)
 }
+
+func await(ts *testscript.TestScript, what []string, done func() bool) {
+	poll(scriptFailer{ts}, strings.Join(what, " "), done)
+}
+
+// scriptFailer lets package wait fail a script at its current line.
+type scriptFailer struct{ *testscript.TestScript }
+
+func (scriptFailer) Helper() {}

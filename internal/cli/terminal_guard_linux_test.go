@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRecordsAreEscapedOnlyOnATerminal(t *testing.T) {
+func TestRealRecordsAreEscapedOnlyOnATerminal(t *testing.T) {
 	t.Parallel()
 	const value = "a\x1b]52;c;eA==\a\u009b2J\u202eb"
 	c := startCluster(t)

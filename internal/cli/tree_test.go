@@ -3,6 +3,7 @@ package cli
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -53,6 +54,8 @@ func TestEveryCommand(t *testing.T) {
 	visit(root)
 }
 
+var expectsSuccess = regexp.MustCompile(`^(exec|run|start|eventually|status 0) `)
+
 // scriptedCommands returns the commands that a script, here or in cmd/moldau, expects to succeed.
 func scriptedCommands(t *testing.T, root *cobra.Command) map[string]bool {
 	here, _ := filepath.Glob("testdata/*/*.txtar")
@@ -66,7 +69,7 @@ func scriptedCommands(t *testing.T, root *cobra.Command) map[string]bool {
 		for line := range strings.Lines(string(text)) {
 			words := strings.Fields(line)
 			at := slices.Index(words, "moldau")
-			succeeds := strings.HasPrefix(line, "exec ") || strings.HasPrefix(line, "eventually ") || strings.HasPrefix(line, "status 0 ")
+			succeeds := expectsSuccess.MatchString(line)
 			if !succeeds || at < 0 || slices.Contains(words, "--help") {
 				continue
 			}

@@ -1,13 +1,9 @@
-package apply
+package cli
 
 import (
-	"context"
 	"io"
-	"log/slog"
 	"maps"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,25 +11,25 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/embedded"
-	"github.com/moldau/moldau/internal/cli"
 	"github.com/moldau/moldau/internal/cli/connectcmd"
-	"github.com/moldau/moldau/internal/connect/service"
-	"github.com/moldau/moldau/internal/connect/worker"
+	"github.com/moldau/moldau/test/harness/testcluster"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
+
+// The tests of apply_*_test.go run apply, diff and export against brokers, a schema registry and a
+// Connect worker. test/compat/cli/apply.sh tests queues and connectors against Apache Kafka.
 
 const (
 	// secret starts every secret of the tests. No command may print it.
 	secret = "hunter2"
-	// asProgram makes the test binary run as moldau.
-	asProgram = "MOLDAU_TEST_AS_PROGRAM"
 
 	failed     = 1
 	incomplete = 3
 	differs    = 4
 )
 
-// variables are those that the files of the tests, and the exports, refer to.
-var variables = map[string]string{
+// applyVariables are those that the files of the tests, and the exports, refer to. TestMain sets them.
+var applyVariables = map[string]string{
 	"ONE": secret + "-one",
 	"TWO": secret + "-two",
 
@@ -48,39 +44,22 @@ var variables = map[string]string{
 	"SCHEMA_PERSON_V1_KEY":           secret + "-property",
 }
 
-func TestMain(m *testing.M) {
-	for name, value := range variables {
-		os.Setenv(name, value)
-	}
-	if os.Getenv(asProgram) != "" {
-		program := cli.Program{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Environ: os.Environ()}
-		os.Exit(program.Main(context.Background(), os.Args[1:]))
-	}
-	os.Exit(m.Run())
-}
-
 // A site is a cluster with logins and ACLs, its registry and its worker, as one user sees them.
 type site struct {
-	*embedded.Cluster
-	t        *testing.T
-	dir      string
-	user     string
-	registry string
-	connect  string // "" until startWorker
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	*testcluster.Cluster // with the clients of admin
+	t                    *testing.T
+	dir                  string
+	user                 string
+	registry             string
+	connect              string // "" until startWorker
+	stopWorker           func() // nil until startWorker
 }
 
 func newSite(t *testing.T, options ...embedded.Option) *site {
-	cluster := embedded.Start(t, append(options, embedded.SchemaRegistry(), embedded.Config("super.users", "User:admin"),
+	cluster := testcluster.Start(t, append(options, embedded.SchemaRegistry(), embedded.Config("super.users", "User:admin"),
 		embedded.User("admin", secret+"-admin"), embedded.User("reader", secret+"-reader"),
 		embedded.Allow("reader", "cluster", "Describe"), embedded.Allow("reader", "topic:moldau-dev-*", "Describe"))...)
-	return &site{Cluster: cluster, t: t, dir: t.TempDir(), user: "admin", registry: cluster.SchemaRegistryURL()}
+	return &site{Cluster: cluster.As("admin"), t: t, dir: t.TempDir(), user: "admin", registry: cluster.SchemaRegistryURL()}
 }
 
 func (s *site) startWorker() *site {
@@ -90,15 +69,15 @@ func (s *site) startWorker() *site {
 	settings["rest.authentication.enable"] = "true"
 	settings["config.providers"] = "env"
 	settings["config.providers.env.param.allowlist.pattern"] = "ONE"
-	env, err := worker.NewEnvironment(worker.Options{Settings: settings, Plugins: cli.BuiltinConnectors(), Logger: slog.New(slog.DiscardHandler)})
-	must(s.t, err)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(s.t, err)
-	running, err := service.Start(env, service.Listener{Listener: listener})
-	must(s.t, err)
-	s.t.Cleanup(func() { must(s.t, running.Stop()) })
-	s.connect = "http://" + listener.Addr().String()
+	s.connect, s.stopWorker = serveWorker(s.t, settings)
 	return s
+}
+
+// close ends a site with a worker before the test does.
+func (s *site) close() {
+	s.stopWorker()
+	s.Client.Close()
+	s.Must(s.Close())
 }
 
 func (s site) as(user string) *site {
@@ -127,7 +106,7 @@ type output struct {
 func (s *site) run(status int, args ...string) output {
 	s.t.Helper()
 	var stdout, stderr strings.Builder
-	program := cli.Program{Stdin: strings.NewReader(""), Stdout: &stdout, Stderr: &stderr, Environ: s.environ()}
+	program := Program{Stdin: strings.NewReader(""), Stdout: &stdout, Stderr: &stderr, Environ: s.environ()}
 	got := program.Main(s.t.Context(), s.args(args...))
 	out := output{t: s.t, stdout: stdout.String(), all: stdout.String() + stderr.String()}
 	if got != status {
@@ -158,7 +137,7 @@ func (o output) lacks(texts ...string) output {
 
 func (s *site) write(name, text string) string {
 	path := filepath.Join(s.dir, name)
-	must(s.t, os.WriteFile(path, []byte(text), 0o600))
+	s.Must(os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -188,14 +167,14 @@ func (s *site) refuses(sections string, flags ...string) output {
 func (s *site) request(method, url, body string) (status int, response string) {
 	s.t.Helper()
 	req, err := http.NewRequestWithContext(s.t.Context(), method, url, strings.NewReader(body))
-	must(s.t, err)
+	s.Must(err)
 	req.SetBasicAuth(s.user, secret+"-"+s.user)
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := http.DefaultClient.Do(req)
-	must(s.t, err)
+	s.Must(err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	must(s.t, err)
+	s.Must(err)
 	return resp.StatusCode, string(text)
 }
 
@@ -210,8 +189,4 @@ func (s *site) call(method, url, body string) output {
 }
 
 // receiver returns the URL of a server for HTTP sinks.
-func receiver(t *testing.T) string {
-	server := httptest.NewServer(http.NotFoundHandler())
-	t.Cleanup(server.Close)
-	return server.URL
-}
+func receiver(t *testing.T) string { return virtual.Server(t, http.NotFoundHandler()).URL }

@@ -1,4 +1,4 @@
-package bundle
+package cli
 
 import (
 	"encoding/base64"
@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +20,8 @@ import (
 	"github.com/moldau/moldau/internal/cli/remote"
 	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
+	"github.com/moldau/moldau/test/harness/testclient"
+	"github.com/moldau/moldau/test/harness/virtual"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -45,14 +44,8 @@ func encodings(secret []byte) []string {
 	return forms
 }
 
-func secretFile(t *testing.T, content string) string {
-	name := filepath.Join(t.TempDir(), "secret")
-	must(t, os.WriteFile(name, []byte(content), 0o600))
-	return name
-}
-
 func clusterSecret(t *testing.T) string {
-	return "cluster.secret.file=" + secretFile(t, "moldau-secret-1:"+base64.RawURLEncoding.EncodeToString([]byte(plant("~~~"))[:32]))
+	return "cluster.secret.file=" + writeTemp(t, "secret", "moldau-secret-1:"+base64.RawURLEncoding.EncodeToString([]byte(plant("~~~"))[:32]))
 }
 
 // carelessConnectors is the response of a worker that masks nothing, as Apache Kafka's.
@@ -96,52 +89,52 @@ func secretSettings(t *testing.T, server string) []string {
 		"schema.registry.url="+server,
 		"telemetry.otlp.endpoint="+server+plant("/~"),
 		"sasl.oauthbearer.jwks.endpoint.url="+server+plant("/keys?x=~"),
-		"sasl.oauthbearer.expected.issuer=${file:"+secretFile(t, plant("issuer=~-provided"))+":issuer}")
+		"sasl.oauthbearer.expected.issuer=${file:"+writeTemp(t, "secret", plant("issuer=~-provided"))+":issuer}")
 }
 
-func dial(t *testing.T, address string, opts ...kgo.Opt) *kgo.Client {
+func dialAs(t *testing.T, address, user string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	client, err := optionsFor(address, loginOf("root")).Brokers.Dial(t.Context(), opts...)
-	must(t, err)
+	client, err := bundleOptions(address, loginOf(user)).Brokers.Dial(t.Context(), opts...)
+	testclient.Must(t, err)
 	t.Cleanup(client.Close)
 	return client
 }
 
 // storeSecrets puts a password, a link's login and a token into the metadata, and returns the token's HMAC.
 func storeSecrets(t *testing.T, address string) []byte {
-	client := dial(t, address)
+	client := dialAs(t, address, "root")
 	adm := kadm.NewClient(client)
 	users, err := adm.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: "u", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: canary}})
-	must(t, err)
-	must(t, users.Error())
+	testclient.Must(t, err)
+	testclient.Must(t, users.Error())
 
-	source := newCluster(t, inproc.Combined)
-	source.start(t, secured...)
-	_, err = kadm.NewClient(dial(t, source.Nodes[0].Addr)).CreateTopic(t.Context(), 1, 1, nil, "linked")
-	must(t, err)
-	_, err = admin.SendLinkCommand(t.Context(), seedOf(client), linkapi.Command{
+	source := newBundleCluster(t, inproc.Combined)
+	source.start(plainLogins...)
+	_, err = kadm.NewClient(dialAs(t, source.Nodes[0].Addr, "root")).CreateTopic(t.Context(), 1, 1, nil, "linked")
+	testclient.Must(t, err)
+	_, err = admin.SendLinkCommand(t.Context(), client.SeedBrokers()[0], linkapi.Command{
 		Op: linkapi.OpCreate, Name: "standby",
 		Spec:        &linkapi.Spec{Connections: 1, Source: []string{source.Nodes[0].Addr}, Topics: linkapi.Filter{Include: []string{"linked"}}},
 		Credentials: &linkapi.Credentials{Source: loginOf("root")},
 	})
-	must(t, err)
+	testclient.Must(t, err)
 
 	token, err := adm.CreateDelegationToken(t.Context(), kadm.CreateDelegationToken{})
-	must(t, err)
+	testclient.Must(t, err)
 	return token.HMAC
 }
 
 // misuse does what makes a broker log secrets and records, until it has logged them.
-func misuse(t *testing.T, c *testCluster, address string) {
-	ctx, client := t.Context(), dial(t, address)
+func misuse(t *testing.T, c *bundleCluster, address string) {
+	ctx, client := t.Context(), dialAs(t, address, "root")
 	adm := kadm.NewClient(client)
 	_, err := adm.CreateTopic(ctx, 1, 1, nil, "orders")
-	must(t, err)
+	testclient.Must(t, err)
 	_, err = adm.CreateTopic(ctx, 1, 1, map[string]*string{"schema.value.validation": new("payload")}, "strict")
-	must(t, err)
+	testclient.Must(t, err)
 	secret := []byte(canary)
-	must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Key: secret, Value: secret, Headers: []kgo.RecordHeader{{Key: canary, Value: secret}}}).FirstErr())
-	must(t, adm.CommitAllOffsets(ctx, "readers", kadm.Offsets{"orders": {0: {Topic: "orders", LeaderEpoch: -1, Metadata: canary}}}))
+	testclient.Must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Key: secret, Value: secret, Headers: []kgo.RecordHeader{{Key: canary, Value: secret}}}).FirstErr())
+	testclient.Must(t, adm.CommitAllOffsets(ctx, "readers", kadm.Offsets{"orders": {0: {Topic: "orders", LeaderEpoch: -1, Metadata: canary}}}))
 
 	untilLogged := func(text string, try func() error) {
 		t.Helper()
@@ -152,7 +145,7 @@ func misuse(t *testing.T, c *testCluster, address string) {
 			return fmt.Errorf("%s is not logged yet: %v", text, try())
 		})
 	}
-	unacknowledged := dial(t, address, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+	unacknowledged := dialAs(t, address, "root", kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
 	send := func(value string) func() error {
 		return func() error {
 			return unacknowledged.ProduceSync(ctx, &kgo.Record{Topic: "strict", Value: []byte(plant(value))}).FirstErr()
@@ -161,7 +154,7 @@ func misuse(t *testing.T, c *testCluster, address string) {
 	untilLogged("~-record", send("\x00\x00\x00\x00\x01"+`{"~-record": 1}`))
 	untilLogged("~-echo", send("\x00\x00\x00\x00\x02{}"))
 	untilLogged("~-as-user", func() error {
-		_, err := optionsFor(address, loginOf(plant("~-as-user"))).Brokers.Dial(ctx)
+		_, err := bundleOptions(address, loginOf(plant("~-as-user"))).Brokers.Dial(ctx)
 		return err
 	})
 	untilLogged("~-misplaced", func() error {
@@ -185,23 +178,23 @@ func restClient(service remote.Service, url string) *remote.REST {
 	return client
 }
 
-func TestBundleHasNoSecretOrRecord(t *testing.T) {
+// A CPU profile waits for signals, which would stop a virtual clock.
+func TestRealBundleHasNoSecretOrRecord(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewServer(http.HandlerFunc(serveCarelessly))
-	t.Cleanup(server.Close)
-	c := newCluster(t, controllerOnly, brokerOnly)
-	c.start(t, append(secretSettings(t, server.URL), secured...)...)
+	server := virtual.Server(t, http.HandlerFunc(serveCarelessly))
+	c := newBundleCluster(t, controllerOnly, brokerOnly)
+	c.start(append(secretSettings(t, server.URL), plainLogins...)...)
 	address := c.Nodes[1].Addr
 	hmac := storeSecrets(t, address)
 	misuse(t, c, address)
 
-	opts := optionsFor(address, loginOf("root"))
+	opts := bundleOptions(address, loginOf("root"))
 	opts.Connect = restClient(remote.ConnectService, server.URL)
 	var err error
 	opts.Registry, err = restClient(remote.RegistryService, server.URL).Registry()
-	must(t, err)
+	testclient.Must(t, err)
 	opts.CPUProfile = time.Millisecond
-	u := collect(t.Context(), t, opts)
+	u := collectBundle(t, opts)
 
 	for path, text := range u.texts {
 		text = strings.ToLower(text)

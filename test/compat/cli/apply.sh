@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# kafka.sh applies, exports and prunes queues and connectors on Apache Kafka and its Connect. About 1 min. PORT: 19692
+# apply.sh applies, exports and prunes queues and connectors on Apache Kafka and its Connect. About 1 min. PORT: 19692
 set -euo pipefail
 source "$(dirname "$0")/../../harness/lib.sh"
 port=${PORT:-19692}
@@ -9,7 +9,7 @@ export KAFKA_HEAP=384M
 KAFKA_CONF='offsets.topic.num.partitions=1' start_kafka "$work/kafka" "$port"
 cd "$work"
 mkdir -p classes/META-INF/services
-javac -proc:none -cp "$("$kafka" install)/*" -d classes "$root/test/e2e/apply/IdleSink.java"
+javac -proc:none -cp "$("$kafka" install)/*" -d classes "$root/test/compat/cli/IdleSink.java"
 echo IdleSink > classes/META-INF/services/org.apache.kafka.connect.sink.SinkConnector
 cat > worker.properties <<EOF
 bootstrap.servers=127.0.0.1:$port

@@ -1,4 +1,4 @@
-package apply
+package cli
 
 import (
 	"encoding/json"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/cli/connectcmd"
+	"github.com/moldau/moldau/test/harness/testclient"
 	"github.com/moldau/moldau/test/harness/wait"
 )
 
@@ -23,17 +24,17 @@ func newOriginal(t *testing.T) *site {
 	source := newSite(t, embedded.Topic("clicks", 2))
 	s := newSite(t, embedded.User("shop", secret+"-shop"), embedded.Allow("shop", "topic:ord*", "Read", "Write"),
 		embedded.Topic("orders", 3, "retention.ms=86400000", "schema.value.validation=id"), embedded.Topic("dead", 1)).startWorker()
-	adm := kadm.NewClient(s.client())
+	adm := s.Admin
 	_, err := adm.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "message.max.bytes", Value: new("2000000")}})
-	must(t, err)
+	testclient.Must(t, err)
 	_, err = adm.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("shop")}},
 		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1e6}},
 	}})
-	must(t, err)
+	testclient.Must(t, err)
 	for _, mechanism := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} { // in place of a random password
 		_, err = adm.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: "moldau-embedded", Mechanism: mechanism, Iterations: 4096, Password: secret + "-own"}})
-		must(t, err)
+		testclient.Must(t, err)
 	}
 	s.run(0, "queue", "config", "mailer", "share.retry.backoff=1s,10s", "errors.deadletterqueue.topic.name=dead")
 	s.fillRegistry()
@@ -70,13 +71,6 @@ func (s *site) fillRegistry() {
 	}
 }
 
-func (s *site) client(options ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(s.ClientOptions("admin"), options...)...)
-	must(s.t, err)
-	s.t.Cleanup(client.Close)
-	return client
-}
-
 // facts reads a cluster without the code of export and diff.
 func (s *site) facts() []string {
 	facts := slices.Concat(s.brokerFacts(), s.registryFacts())
@@ -84,7 +78,7 @@ func (s *site) facts() []string {
 		facts = append(facts, key+" "+value)
 	}
 	var link struct{ State, Security, Spec json.RawMessage }
-	must(s.t, json.Unmarshal([]byte(s.run(0, "link", "status", "east", "-o", "json").stdout), &link))
+	s.Must(json.Unmarshal([]byte(s.run(0, "link", "status", "east", "-o", "json").stdout), &link))
 	if len(link.Spec) == 0 {
 		s.t.Fatal("the status has no definition of the link")
 	}
@@ -93,11 +87,11 @@ func (s *site) facts() []string {
 }
 
 func (s *site) brokerFacts() (facts []string) {
-	ctx, client := s.t.Context(), s.client()
+	ctx, client := s.t.Context(), s.NewClient()
 	defer client.Close()
 	adm := kadm.NewClient(client)
 	topics, err := adm.ListTopics(ctx)
-	must(s.t, err)
+	s.Must(err)
 	configs := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
 		{ResourceType: kmsg.ConfigResourceTypeBroker}, {ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "mailer"},
 	}}
@@ -106,19 +100,19 @@ func (s *site) brokerFacts() (facts []string) {
 		configs.Resources = append(configs.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
 	}
 	described, err := configs.RequestWith(ctx, client)
-	must(s.t, err)
+	s.Must(err)
 	acls, err := (&kmsg.DescribeACLsRequest{
 		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
 	}).RequestWith(ctx, client)
-	must(s.t, err)
+	s.Must(err)
 	quotas, err := adm.DescribeClientQuotas(ctx, false, nil)
-	must(s.t, err)
+	s.Must(err)
 	users, err := adm.DescribeUserSCRAMs(ctx)
-	must(s.t, err)
+	s.Must(err)
 	add := func(values ...any) {
 		text, err := json.Marshal(values)
-		must(s.t, err)
+		s.Must(err)
 		facts = append(facts, string(text))
 	}
 	for _, r := range described.Resources {
@@ -150,14 +144,14 @@ func (s *site) registryFacts() []string {
 
 // connectRecords returns the configs and target states in the worker's topic, which has the secrets unmasked.
 func (s *site) connectRecords() map[string]string {
-	client := s.client(kgo.ConsumeTopics(connectcmd.DevConfigTopic), kgo.KeepControlRecords())
+	client := s.NewClient(kgo.ConsumeTopics(connectcmd.DevConfigTopic), kgo.KeepControlRecords())
 	defer client.Close()
 	ends, err := kadm.NewClient(client).ListEndOffsets(s.t.Context(), connectcmd.DevConfigTopic)
-	must(s.t, err)
+	s.Must(err)
 	records := make(map[string]string)
 	for next := int64(0); next < ends[connectcmd.DevConfigTopic][0].Offset; {
 		fetches := client.PollFetches(s.t.Context())
-		must(s.t, fetches.Err())
+		s.Must(fetches.Err())
 		for r := range fetches.RecordsAll() {
 			next = r.Offset + 1
 			records[string(r.Key)] = string(r.Value)

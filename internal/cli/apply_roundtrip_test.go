@@ -1,14 +1,12 @@
-package apply
+package cli
 
 import (
 	"context"
 	"fmt"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"os/exec"
 	"strings"
 	"sync/atomic"
@@ -17,49 +15,58 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/moldau/moldau/internal/cli"
+	"github.com/moldau/moldau/internal/base/sockets"
+	"github.com/moldau/moldau/test/harness/testclient"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 var sections = []string{"topics", "configs", "acls", "quotas", "users", "queues", "schemas", "links", "tables", "connectors"}
 
-// An export is a file, with the facts of the cluster that it was made from.
-type export struct {
+// exported is the file of an export, with the facts of the cluster that it was made from.
+type exported struct {
 	path, text string
 	facts      []string
 }
 
-func TestExportAppliesToAnEmptyCluster(t *testing.T) {
-	t.Parallel()
+// exportOriginal stops the original, but leaves the source of its link running for the copies.
+func exportOriginal(t *testing.T) exported {
 	original := newOriginal(t)
 	out := original.run(0, "export").has("/${topic}?token=${apply:env:", "bearer.token: ${env:ONE}").lacks("name: east.clicks", "table-east", "name: _schemas", "name: moldau-dev-connect")
 	for _, section := range sections {
 		out.has("\n" + section + ":\n  - ")
 	}
 	checkSchema(t, out.stdout)
-	e := export{path: original.write("export.yaml", out.stdout), text: out.stdout, facts: original.facts()}
+	e := exported{path: original.write("export.yaml", out.stdout), text: out.stdout, facts: original.facts()}
 	original.run(0, "diff", "-f", e.path)
+	original.close()
+	return e
+}
 
-	t.Run("at once", func(t *testing.T) {
-		s := newSite(t).startWorker()
-		s.run(differs, "diff", "-f", e.path)
-		e.complete(s)
+func TestExportAppliesToAnEmptyCluster(t *testing.T) {
+	virtual.Parallel(t, func(t *testing.T) {
+		e := exportOriginal(t)
+		virtual.Step(t, "at once", func(t *testing.T) {
+			s := newSite(t).startWorker()
+			defer s.close()
+			s.run(differs, "diff", "-f", e.path)
+			e.complete(s)
+		})
+		e.testCuts(t)
 	})
-	t.Run("cut short", e.testCuts)
-	t.Run("killed", e.testKills)
 }
 
 func checkSchema(t *testing.T, text string) {
-	published, err := jsonschema.NewCompiler().Compile("../../../docs/reference/apply.schema.json")
-	must(t, err)
+	published, err := jsonschema.NewCompiler().Compile("../../docs/reference/apply.schema.json")
+	testclient.Must(t, err)
 	var tree any
-	must(t, yaml.Unmarshal([]byte(text), &tree))
+	testclient.Must(t, yaml.Unmarshal([]byte(text), &tree))
 	if err := published.Validate(tree); err != nil {
 		t.Errorf("the export does not match the published schema: %v", err)
 	}
 }
 
 // complete applies the export, after which the cluster must equal the original.
-func (e export) complete(s *site) {
+func (e exported) complete(s *site) {
 	s.t.Helper()
 	s.run(0, "apply", "-f", e.path)
 	diff := []string{"diff", "-f", e.path, "--prune"}
@@ -74,7 +81,7 @@ func (e export) complete(s *site) {
 }
 
 // testCuts gives a new cluster an apply that ends after n requests, for every n. The short form takes every 13th.
-func (e export) testCuts(t *testing.T) {
+func (e exported) testCuts(t *testing.T) {
 	stride := 1
 	if testing.Short() {
 		stride = 13
@@ -83,8 +90,9 @@ func (e export) testCuts(t *testing.T) {
 	for midway := true; midway && !t.Failed(); {
 		n += stride
 		midway = false
-		t.Run(fmt.Sprint(n), func(t *testing.T) {
+		virtual.Step(t, fmt.Sprint("cut after ", n), func(t *testing.T) {
 			s := newSite(t).startWorker()
+			defer s.close()
 			midway = s.applyUpTo(n, e.path)
 			e.complete(s)
 		})
@@ -108,7 +116,7 @@ func (f *fuse) Write(plan []byte) (int, error) {
 }
 
 func (f *fuse) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	conn, err := sockets.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +143,7 @@ func (s *site) applyUpTo(requests int, file string) bool {
 	f := &fuse{cancel: cancel}
 	f.left.Store(int64(requests))
 	var messages strings.Builder
-	program := cli.Program{Stdin: strings.NewReader(""), Stdout: f, Stderr: &messages, Environ: s.environ(), Dial: f.dial}
+	program := Program{Stdin: strings.NewReader(""), Stdout: f, Stderr: &messages, Environ: s.environ(), Dial: f.dial}
 	if program.Main(ctx, s.args("apply", "-f", file)) != 0 && ctx.Err() == nil {
 		s.t.Fatalf("apply has failed by itself: %s", &messages)
 	}
@@ -143,8 +151,10 @@ func (s *site) applyUpTo(requests int, file string) bool {
 	return program.Main(s.t.Context(), s.args("diff", "-f", file)) != 0
 }
 
-// testKills kills one process after another, each when a server has made a change and not yet said so.
-func (e export) testKills(t *testing.T) {
+// One process after another is killed, each when a server has made a change and not yet said so.
+func TestRealApplyGoesOnAfterAKill(t *testing.T) {
+	t.Parallel()
+	e := exportOriginal(t)
 	s := newSite(t).startWorker()
 	for _, fatal := range []string{"PUT /mode/person", "POST /subjects/orders-value/versions", "POST /tables"} {
 		ctx, kill := context.WithCancel(t.Context()) // by SIGKILL
@@ -156,9 +166,9 @@ func (e export) testKills(t *testing.T) {
 			}
 			return nil
 		}
-		cmd := exec.CommandContext(ctx, os.Args[0], s.args("apply", "-f", e.path,
+		cmd := exec.CommandContext(ctx, "moldau", s.args("apply", "-f", e.path,
 			"--registry", proxy(t, s.registry, onResponse), "--connect-url", proxy(t, s.connect, onResponse))...)
-		cmd.Env = append(s.environ(), asProgram+"=1")
+		cmd.Env = s.environ()
 		out, err := cmd.CombinedOutput()
 		close(ended)
 		if ctx.Err() == nil || err == nil {
@@ -173,25 +183,24 @@ func (e export) testKills(t *testing.T) {
 // proxy returns the URL of a server that passes requests on, and lets onResponse see or change the responses.
 func proxy(t *testing.T, to string, onResponse func(*http.Response) error) string {
 	target, err := url.Parse(to)
-	must(t, err)
+	testclient.Must(t, err)
 	handler := httputil.NewSingleHostReverseProxy(target)
 	handler.ModifyResponse = onResponse
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	return server.URL
+	return virtual.Server(t, handler).URL
 }
 
 func TestExportSaysWhatItLacks(t *testing.T) {
-	t.Parallel()
-	s := newSite(t)
-	s.run(0, "export").has("connectors is left out", "tables is left out", "--connect-url")
-	s.run(failed, "export", "--scope", "connectors").has("--connect-url")
-	s.run(failed, "export", "--connect-url", receiver(t)).lacks("version: 1")
-	s.run(failed, "export", "--registry", receiver(t)).lacks("version: 1")
+	virtual.Parallel(t, func(t *testing.T) {
+		s := newSite(t)
+		s.run(0, "export").has("connectors is left out", "tables is left out", "--connect-url")
+		s.run(failed, "export", "--scope", "connectors").has("--connect-url")
+		s.run(failed, "export", "--connect-url", receiver(t)).lacks("version: 1")
+		s.run(failed, "export", "--registry", receiver(t)).lacks("version: 1")
 
-	other := newSite(t).startWorker()
-	other.apply(`schemas: [{subject: a, versions: [{schema: '"int"'}]}]`)
-	other.as("reader").run(incomplete, "export", "--scope", "schemas").has("hides some subjects")
-	s.run(failed, "export", "--connect-url", other.connect).has("another cluster")
-	s.refuses("schemas: []", "--registry", other.registry, "--prune", "--scope", "schemas").has("another cluster")
+		other := newSite(t).startWorker()
+		other.apply(`schemas: [{subject: a, versions: [{schema: '"int"'}]}]`)
+		other.as("reader").run(incomplete, "export", "--scope", "schemas").has("hides some subjects")
+		s.run(failed, "export", "--connect-url", other.connect).has("another cluster")
+		s.refuses("schemas: []", "--registry", other.registry, "--prune", "--scope", "schemas").has("another cluster")
+	})
 }
