@@ -48,7 +48,7 @@ func (p *Program) Main(ctx context.Context, args []string) int {
 	if nodes == nil {
 		nodes = nodecmd.Process{Version: p.Version}
 	}
-	root := newRootCommand(env, nodes)
+	root := newRootCommand(env, nodes, args...)
 	root.SetArgs(args)
 	root.SetIn(env.Stdin)
 	root.SetOut(env.Stdout)

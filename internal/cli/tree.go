@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/cli/applycmd"
@@ -29,8 +32,9 @@ import (
 	"github.com/moldau/moldau/internal/cli/txncmd"
 )
 
-// newRootCommand returns the command moldau with all of its subcommands.
-func newRootCommand(env *command.Env, nodes nodecmd.Runtime) *cobra.Command {
+// newRootCommand returns the command moldau with all of its subcommands, or only with the one that args
+// begin with. The whole tree takes milliseconds to build, and cobra never frees its flags.
+func newRootCommand(env *command.Env, nodes nodecmd.Runtime, args ...string) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "moldau",
 		Short: "A streaming broker that speaks the Apache Kafka protocol, and a client for any such broker",
@@ -53,59 +57,72 @@ func newRootCommand(env *command.Env, nodes nodecmd.Runtime) *cobra.Command {
 	root.SetFlagErrorFunc(command.ExplainFlagError)
 	root.SetGlobalNormalizationFunc(command.NormalizeFlag)
 	root.CompletionOptions.HiddenDefaultCmd = false
-	root.AddCommand(subcommands(env, nodes)...)
+	all := subcommands(nodes)
+	if len(args) > 0 && all[args[0]] != nil {
+		root.AddCommand(all[args[0]](env))
+	} else {
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			root.AddCommand(all[name](env))
+		}
+	}
 	command.AcceptUnits(root)
 	return root
 }
 
-func subcommands(env *command.Env, nodes nodecmd.Runtime) []*cobra.Command {
-	// Three nouns have a subcommand that works on a node's own files instead of through a client.
-	topic := topiccmd.NewCommand(env)
-	topic.AddCommand(nodecmd.NewAdoptCommand(env, nodes))
-	topic.AddCommand(backupcmd.NewRestoreTopicCommand(env))
-	quorum := clustercmd.NewQuorumCommand(env)
-	quorum.AddCommand(nodecmd.NewRecoverCommand(env, nodes))
-	config := configcmd.NewCommand(env)
-	config.AddCommand(nodecmd.NewConfigCheckCommand(env))
+// subcommands returns the constructors of the commands below the root, by name.
+func subcommands(nodes nodecmd.Runtime) map[string]func(env *command.Env) *cobra.Command {
+	return map[string]func(env *command.Env) *cobra.Command{
+		"acl":       securitycmd.NewACLCommand,
+		"apply":     applycmd.NewApplyCommand,
+		"cat":       recordcmd.NewCatCommand,
+		"clients":   clientscmd.NewCommand,
+		"cluster":   clustercmd.NewClusterCommand,
+		"connect":   connectcmd.NewCommand,
+		"console":   consolecmd.NewCommand,
+		"ctx":       ctxcmd.NewCommand,
+		"diff":      applycmd.NewDiffCommand,
+		"disk":      diskcmd.NewCommand,
+		"dlq":       queuecmd.NewDLQCommand,
+		"doctor":    monitorcmd.NewDoctorCommand,
+		"export":    applycmd.NewExportCommand,
+		"group":     groupcmd.NewCommand,
+		"link":      linkcmd.NewCommand,
+		"partition": partitioncmd.NewCommand,
+		"perf":      recordcmd.NewPerfCommand,
+		"put":       recordcmd.NewPutCommand,
+		"queue":     queuecmd.NewCommand,
+		"quota":     securitycmd.NewQuotaCommand,
+		"registry":  schemacmd.NewRegistryCommand,
+		"schema":    schemacmd.NewCommand,
+		"secret":    nodecmd.NewSecretCommand,
+		"streams":   streamscmd.NewCommand,
+		"table":     tablecmd.NewCommand,
+		"token":     securitycmd.NewTokenCommand,
+		"top":       monitorcmd.NewTopCommand,
+		"txn":       txncmd.NewCommand,
+		"user":      securitycmd.NewUserCommand,
+		"version":   newVersionCommand,
 
-	return []*cobra.Command{
-		topic,
-		quorum,
-		config,
-		applycmd.NewApplyCommand(env),
-		applycmd.NewDiffCommand(env),
-		applycmd.NewExportCommand(env),
-		backupcmd.NewCommand(env, new(nodecmd.BackupFlags)),
-		clientscmd.NewCommand(env),
-		clustercmd.NewClusterCommand(env),
-		connectcmd.NewCommand(env),
-		consolecmd.NewCommand(env),
-		ctxcmd.NewCommand(env),
-		debugcmd.NewCommand(env, new(nodecmd.BucketFlags)),
-		diskcmd.NewCommand(env),
-		groupcmd.NewCommand(env),
-		linkcmd.NewCommand(env),
-		monitorcmd.NewDoctorCommand(env),
-		monitorcmd.NewTopCommand(env),
-		nodecmd.NewDevCommand(env, nodes),
-		nodecmd.NewRestoreCommand(env, nodes),
-		nodecmd.NewSecretCommand(env),
-		nodecmd.NewServerCommand(env, nodes),
-		partitioncmd.NewCommand(env),
-		queuecmd.NewCommand(env),
-		queuecmd.NewDLQCommand(env),
-		recordcmd.NewCatCommand(env),
-		recordcmd.NewPerfCommand(env),
-		recordcmd.NewPutCommand(env),
-		schemacmd.NewCommand(env),
-		schemacmd.NewRegistryCommand(env),
-		securitycmd.NewACLCommand(env),
-		securitycmd.NewQuotaCommand(env),
-		securitycmd.NewTokenCommand(env),
-		securitycmd.NewUserCommand(env),
-		streamscmd.NewCommand(env),
-		tablecmd.NewCommand(env),
-		txncmd.NewCommand(env),
-		newVersionCommand(env),
+		"backup":  func(env *command.Env) *cobra.Command { return backupcmd.NewCommand(env, new(nodecmd.BackupFlags)) },
+		"debug":   func(env *command.Env) *cobra.Command { return debugcmd.NewCommand(env, new(nodecmd.BucketFlags)) },
+		"dev":     func(env *command.Env) *cobra.Command { return nodecmd.NewDevCommand(env, nodes) },
+		"restore": func(env *command.Env) *cobra.Command { return nodecmd.NewRestoreCommand(env, nodes) },
+		"server":  func(env *command.Env) *cobra.Command { return nodecmd.NewServerCommand(env, nodes) },
+
+		// These nouns have a subcommand that works on a node's own files instead of through a client.
+		"config": func(env *command.Env) *cobra.Command {
+			return withSubcommands(configcmd.NewCommand(env), nodecmd.NewConfigCheckCommand(env))
+		},
+		"quorum": func(env *command.Env) *cobra.Command {
+			return withSubcommands(clustercmd.NewQuorumCommand(env), nodecmd.NewRecoverCommand(env, nodes))
+		},
+		"topic": func(env *command.Env) *cobra.Command {
+			return withSubcommands(topiccmd.NewCommand(env), nodecmd.NewAdoptCommand(env, nodes), backupcmd.NewRestoreTopicCommand(env))
+		},
 	}
+}
+
+func withSubcommands(parent *cobra.Command, more ...*cobra.Command) *cobra.Command {
+	parent.AddCommand(more...)
+	return parent
 }

@@ -54,6 +54,14 @@ func TestEveryCommand(t *testing.T) {
 	visit(root)
 }
 
+func TestSubcommandsAreListedByTheirNames(t *testing.T) {
+	for name, newCommand := range subcommands(nil) {
+		if got := newCommand(new(command.Env)).Name(); got != name {
+			t.Errorf("%s is listed as %s", got, name)
+		}
+	}
+}
+
 var expectsSuccess = regexp.MustCompile(`^(exec|run|start|eventually|status 0) `)
 
 // scriptedCommands returns the commands that a script, here or in cmd/moldau, expects to succeed.
