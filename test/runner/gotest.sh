@@ -31,7 +31,7 @@ die() { echo "make test: $*" >&2; exit 2; }
 area() { # NAME; prints the folders of the product as a regular expression
   case $1 in
     broker) echo 'internal/(base|kafka|security|storage|control|broker)|embedded|sim|test/(compat|fault|integration/cluster)' ;;
-    cli) echo 'cmd|internal/(cli|client|apply)|test/(integration/services|e2e/apply)' ;;
+    cli) echo 'cmd|internal/(cli|client|apply)|test/integration/services' ;;
     connect) echo 'connect|internal/connect|examples/connector|test/(connect|integration/connect)' ;;
     console) echo 'internal/console|test/integration/services' ;;
     schemas) echo 'serde|internal/(schema|registry)|examples/schemas|test/(schemas|integration/services)' ;;
