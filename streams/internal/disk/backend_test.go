@@ -209,7 +209,7 @@ func TestMemoryStaysWithinTheLimit(t *testing.T) {
 			t.Fatalf("key %d: %d bytes, %v", i/2, len(got), err)
 		}
 		if i%50 == 0 {
-			m := d.current().db.Metrics()
+			m := d.current().(*engine).db.Metrics()
 			most = max(most, m.BlockCache.Size+int64(m.MemTable.Size+m.MemTable.ZombieSize))
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/moldau/moldau/streams/internal/state"
 )
 
 // The catalog has an entry for each partition, with its ID and its checkpoint. The partition's keys
@@ -49,7 +51,7 @@ func (e *engine) addBackend(p Partition, id uint64) *backend {
 	return b
 }
 
-func (e *engine) backend(p Partition) *backend {
+func (e *engine) backend(p Partition) state.Backend {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if b := e.backends[p]; b != nil {

@@ -34,8 +34,19 @@ type DB struct {
 
 	mu      sync.Mutex
 	lock    locker // nil after Close
-	engine  *engine
+	engine  database
 	cluster string // whose changelogs the state is from; empty if that is unknown
+}
+
+// database is an *engine. The interface hides Pebble's generic types, whose methods would be compiled
+// again in every package that can reach a DB, as each application can.
+type database interface {
+	backend(Partition) state.Backend
+	drop(Partition) error
+	partitions() ([]Partition, error)
+	storeBytes() (map[string]int64, error)
+	flush() error
+	stop(reason error)
 }
 
 // locker keeps other processes, and other DBs of this one, out of a directory.
@@ -111,7 +122,7 @@ func (d *DB) startEmpty() error {
 	return err
 }
 
-func (d *DB) current() *engine {
+func (d *DB) current() database {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.engine

@@ -2,8 +2,9 @@ package disk
 
 // StoreBytes estimates the disk space of each store, over all of its partitions. It leaves out the
 // writes that are still only in memory.
-func (d *DB) StoreBytes() (map[string]int64, error) {
-	e := d.current()
+func (d *DB) StoreBytes() (map[string]int64, error) { return d.current().storeBytes() }
+
+func (e *engine) storeBytes() (map[string]int64, error) {
 	sizes := map[string]int64{}
 	err := e.use(func() error {
 		for p, b := range e.backends {

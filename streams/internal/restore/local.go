@@ -18,7 +18,7 @@ type Local struct {
 
 	mu      sync.Mutex
 	cluster string // the ID of the one that the backends are from, or ""
-	memory  map[disk.Partition]*state.Memory
+	memory  map[disk.Partition]state.Backend
 	onDisk  map[disk.Partition]*resident.Store
 }
 
@@ -26,7 +26,7 @@ type Local struct {
 // Those in db are kept in pool as far as they fit. Without a db and a pool, it serves a global
 // store in memory, and nothing else.
 func NewLocal(db *disk.DB, pool *resident.Pool) *Local {
-	l := &Local{db: db, pool: pool, memory: map[disk.Partition]*state.Memory{}, onDisk: map[disk.Partition]*resident.Store{}}
+	l := &Local{db: db, pool: pool, memory: map[disk.Partition]state.Backend{}, onDisk: map[disk.Partition]*resident.Store{}}
 	if db != nil {
 		l.cluster = db.Cluster()
 	}

@@ -1,7 +1,5 @@
 package state
 
-import "github.com/tidwall/btree"
-
 // Flush returns the writes since the last commit, one for each key, for the changelog. Their bytes
 // never change. The next call on s must be Commit, with the same writes, or Close.
 func (s *Store) Flush() []Pair {
@@ -59,16 +57,10 @@ func (s *Store) Commit(writes []Pair, checkpoint []byte) error {
 // sort orders the writes of Flush by key, if the index has that order at little cost. A backend takes
 // them faster, because neighbors are on the same page.
 func (s *Store) sort(writes []Pair) {
-	if s.index == nil || len(writes) < s.index.Len()/4 {
+	if s.index == nil || len(writes) < s.index.len()/4 {
 		return
 	}
-	writes = writes[:0]
-	s.index.Scan(func(item indexed) bool {
-		if e := item.entry; e.isWrite() {
-			writes = append(writes, Pair{e.Key(), e.value})
-		}
-		return true
-	})
+	s.index.appendWrites(writes[:0])
 }
 
 // isWrite reports whether a commit writes e. A key that came and went since the last leaves no trace.
@@ -102,7 +94,6 @@ func (s *Store) TrimBeforeMemory(share float64) {
 	s.entries = make(map[string]*Entry, len(s.entries)/2)
 	if s.index != nil {
 		s.index = newIndex()
-		s.merger.cached = btree.IterG[indexed]{} // It would keep the old one alive.
 	}
 	s.account(-s.cached)
 }

@@ -18,7 +18,7 @@ func (s *Store) scan(from, to []byte, yield func(key, value []byte) bool) {
 	var buffer [firstChunk]Pair
 	pairs := buffer[:0]
 	for limit := firstChunk; ; limit = min(2*limit, maxChunk) {
-		c := &s.merger.chunk
+		c := &s.chunk
 		c.reset(limit)
 		s.merge(from, to, nil)
 		// The loop may scan too.
@@ -46,22 +46,16 @@ func (s *Store) scan(from, to []byte, yield func(key, value []byte) bool) {
 // nothing, so a key is valid only during the call, and visit must not use the store.
 func (s *Store) VisitKeys(from, to []byte, visit func(key []byte) bool) { s.merge(from, to, visit) }
 
-// merge passes a range to visit, or if that is nil to the merger's chunk.
+// merge passes a range to visit, or if that is nil to s.chunk.
 func (s *Store) merge(from, to []byte, visit func(key []byte) bool) {
 	if s.index == nil {
 		s.buildIndex()
 	}
-	m := &s.merger
-	m.visit, m.stopped = visit, false
-	m.cached.Init(s.index, false)
-	m.hasCached = m.cached.SeekHint(indexedAs(asString(from), nil), &s.hint)
+	var backend Backend
 	if !s.complete {
-		if err := s.committed.Backend.Scan(from, to, m.onStored); err != nil {
-			panic(Failure{err})
-		}
+		backend = s.committed.Backend
 	}
-	m.passCached(to)
-	m.cached.Release()
+	s.index.merge(backend, from, to, visit, &s.chunk)
 }
 
 // merger lays the entries of a cache over the pairs of its backend, in one scan at a time.
@@ -72,7 +66,7 @@ type merger struct {
 	onStored  func(key, value []byte) bool // the method stored, allocated once
 
 	visit func(key []byte) bool
-	chunk chunk
+	chunk *chunk
 }
 
 // stored takes the backend's next pair.
@@ -112,8 +106,8 @@ func (m *merger) passCached(below []byte) {
 // loads the whole store, if that fits into a quarter of what is left of the budget.
 func (s *Store) buildIndex() {
 	s.index = newIndex()
-	for key, e := range s.entries {
-		s.index.Set(indexedAs(key, e))
+	for _, e := range s.entries {
+		s.index.add(e)
 		s.account(indexOverhead)
 	}
 	if s.complete {

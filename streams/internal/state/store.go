@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-
-	"github.com/tidwall/btree"
 )
 
 // MaxEntryBytes limits a key and its value together. A changelog accepts records of this size.
@@ -32,9 +30,8 @@ type Store struct {
 	budget    *Budget
 
 	entries map[string]*Entry
-	index   *index         // entries in order; nil until the first Scan
-	hint    btree.PathHint // of index: scans and writes tend to be near the last one
-	merger  merger
+	index   index // entries in order; nil until the first Scan
+	chunk   chunk // of the scan that is reading
 	dirty   []*Entry
 	rank    func(Pair) int // or nil; see OrderWrites
 	// complete says that entries has every key of the backend, so reads need not go there.
@@ -79,7 +76,6 @@ func (e *Entry) size() int64 { return int64(entryOverhead + len(e.key) + len(e.v
 // Open returns an empty cache of backend. Only the Store may write to the backend until Close.
 func Open(backend Backend, budget *Budget) (*Store, error) {
 	s := &Store{committed: View{backend}, budget: budget, entries: map[string]*Entry{}, time: NoTime}
-	s.merger.onStored = s.merger.stored
 	err := Catch(func() {
 		first, _ := s.committed.chunk(nil, nil, 1)
 		s.complete = len(first) == 0
@@ -219,7 +215,7 @@ func (s *Store) insert(key, value []byte, stored bool) *Entry {
 	}
 	s.entries[e.key] = e
 	if s.index != nil {
-		s.index.SetHint(indexedAs(e.key, e), &s.hint)
+		s.index.add(e)
 		s.account(indexOverhead)
 	}
 	s.account(e.size())
@@ -229,7 +225,7 @@ func (s *Store) insert(key, value []byte, stored bool) *Entry {
 func (s *Store) remove(e *Entry) {
 	delete(s.entries, e.key)
 	if s.index != nil {
-		s.index.DeleteHint(indexedAs(e.key, e), &s.hint)
+		s.index.remove(e)
 		s.account(-indexOverhead)
 	}
 	s.account(-e.size())
