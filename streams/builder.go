@@ -114,32 +114,6 @@ type Stats struct {
 // if they reach a store or a repartition topic.
 func Register[T any](b *Builder, serde Serde[T]) { b.graph().Register(reflect.TypeFor[T](), serde) }
 
-// serdeFor returns the serde for a T that a step has made: the registered one, or the first of the
-// step's input serdes that fits, or a built-in one, or nil.
-func serdeFor[T any](b *Builder, inherited ...any) Serde[T] {
-	candidates := append([]any{b.graph().Serde(reflect.TypeFor[T]())}, inherited...)
-	for _, c := range append(candidates, String, Bytes, Int, Int32, Int64, Float64) {
-		if serde, ok := c.(Serde[T]); ok {
-			return serde
-		}
-	}
-	return nil
-}
-
-// require returns the serde that the named node needs. If there is none, the topology fails.
-func require[T any](b *Builder, node string, known Serde[T]) Serde[T] {
-	serde := known
-	if serde == nil {
-		serde = serdeFor[T](b)
-	}
-	checkStorable(b, node, serde)
-	if serde == nil {
-		b.graph().Fail(node, "there is no serde for %[1]v; before this step, call streams.Register, "+
-			"for example with streams.JSON[%[1]v]()", reflect.TypeFor[T]())
-	}
-	return serde
-}
-
 // Description shows the nodes of a topology, with their topics and stores.
 type Description struct{ topology *topology.Topology }
 

@@ -12,7 +12,7 @@ import (
 // new group. A group that has lost all its rows keeps its aggregate, such as a count of 0.
 type GroupedTable[K, V any] struct {
 	deltas Stream[K, operator.Delta[V]]
-	value  Serde[V] // nil if none is known
+	value  any // the serde of V
 }
 
 // GroupBy groups the rows of a table. fn returns a row's group and the value that it contributes,
@@ -21,12 +21,12 @@ func GroupBy[K, V, K2, V2 any](t Table[K, V], fn func(K, V) (K2, V2)) GroupedTab
 	t.needOld()
 	node := t.b.graph().Add("group-by", t.node)
 	node.Helper = true
-	key := require(t.b, node.Name, serdeFor[K2](t.b, t.key))
-	deltas := Stream[K2, operator.Delta[V2]]{b: t.b, node: node, key: key, rekeyed: true}
+	key := require[K2](t.b, node.Name, serdeFor[K2](t.b, t.key))
+	deltas := newStream[K2, operator.Delta[V2]](&stream{b: t.b, node: node, key: key, rekeyed: true})
 	node.Open = func(tk *task.Task) {
-		out := deltas.outlet(tk)
+		out := recordsOf(tk, deltas)
 		var oldBytes, newBytes []byte
-		t.outlet(tk).Subscribe(func(c operator.Change[K, V]) {
+		changesOf(tk, t).Subscribe(func(c operator.Change[K, V]) {
 			if c.Superseded {
 				return
 			}
@@ -85,16 +85,16 @@ func AggregateTable[K, V, A any](g GroupedTable[K, V], name string, add, subtrac
 		func(agg operator.Row[A], key K, value V) A { return add(agg.Value, key, value) }, subtract)
 }
 
-func foldGroups[K, V, A any](g GroupedTable[K, V], name string, serde Serde[A], opts []StoreOption,
+func foldGroups[K, V, A any](g GroupedTable[K, V], name string, serde any, opts []StoreOption,
 	add func(operator.Row[A], K, V) A, subtract func(A, K, V) A,
 ) Table[K, A] {
-	in := g.deltas
-	in.value = operator.DeltaSerde[V]{Value: require(in.b, name, g.value)}
-	in = in.partitioned(name, name, in.key)
+	in := Stream[K, operator.Delta[V]]{stream: new(*g.deltas.stream)}
+	in.value = operator.DeltaSerde[V]{Value: require[V](in.b, name, g.value)}
+	in = partition(in, name, name, in.key)
 	node := in.b.graph().AddNamed(name, "aggregate-table", in.node)
 	return materialize(in.b, node, in.key, serde, opts, func(t *task.Task, rows *operator.KeyValues[K, A]) {
 		fold := func(stored []byte, key K, d operator.Delta[V], ms int64) operator.Row[A] {
-			row := rows.Row(stored)
+			row := rows.Table.Row(stored)
 			if d.HasOld && row.OK {
 				row.Value = subtract(row.Value, key, d.Old)
 			}
@@ -104,7 +104,7 @@ func foldGroups[K, V, A any](g GroupedTable[K, V], name string, serde Serde[A], 
 			row.Time = t.Later(ms, row.Time)
 			return row
 		}
-		in.outlet(t).Subscribe(func(r operator.Record[K, operator.Delta[V]]) {
+		recordsOf(t, in).Subscribe(func(r operator.Record[K, operator.Delta[V]]) {
 			entry, d := rows.Entry(r.Key), r.Value
 			var row operator.Row[A]
 			if t.Attempt(func() { row = fold(entry.Value(), r.Key, d, r.Time) }) {

@@ -3,7 +3,6 @@ package streams
 import (
 	"github.com/moldau/moldau/streams/internal/join"
 	"github.com/moldau/moldau/streams/internal/operator"
-	"github.com/moldau/moldau/streams/internal/task"
 	"github.com/moldau/moldau/streams/internal/topology"
 )
 
@@ -39,16 +38,11 @@ func (j joiner[K, L, R, O]) add(b *Builder, name, inputs string, parents ...*top
 }
 
 // checkKeyFormats fails the named join if its sides are known to write their keys differently.
-func checkKeyFormats[K any](b *Builder, name string, left, right Serde[K]) {
+func checkKeyFormats(b *Builder, name string, left, right any) {
 	l, leftKnown := left.(interface{ format() string })
 	r, rightKnown := right.(interface{ format() string })
 	if leftKnown && rightKnown && l.format() != r.format() {
 		b.graph().Fail(name, "its left keys are written as %s and its right keys as %s, so equal keys are on different partitions; "+
 			"use one key serde, or pass one side through KeyBy to have it repartitioned", l.format(), r.format())
 	}
-}
-
-// in returns the table as the input of a join in a task.
-func (t Table[K, V]) in(tk *task.Task) join.Table[K, V] {
-	return join.Table[K, V]{Get: t.lookup(tk), Watch: func(receive func(operator.Change[K, V])) { t.watch(tk, receive) }}
 }

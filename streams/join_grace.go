@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/streams/internal/join"
+	"github.com/moldau/moldau/streams/internal/operator"
 	"github.com/moldau/moldau/streams/internal/task"
 	"github.com/moldau/moldau/streams/internal/topology"
 )
@@ -36,20 +37,20 @@ func joinTableWithGrace[K, L, R, O any](given Stream[K, L], table Table[K, R], n
 	switch {
 	case grace < 0:
 		b.graph().Fail(name, "its grace period is %v; it must not be negative", grace)
-	case table.versions == nil:
+	case !table.versioned:
 		b.graph().Fail(name, "a grace period needs a versioned table; give the table the option Versioned")
-	case table.versions.history < grace:
-		b.graph().Fail(name, "its grace period, %v, is longer than the table's history, %v", grace, table.versions.history)
+	case table.history < grace:
+		b.graph().Fail(name, "its grace period, %v, is longer than the table's history, %v", grace, table.history)
 	}
 
 	s, result := j.addTableJoin(given, table, name)
 	node := result.node
-	step := join.Grace[K, L, R]{Store: node.Name, Period: grace.Milliseconds(), Key: table.key, Value: require(b, name, s.value)}
+	step := join.Grace[K, L, R]{Store: node.Name, Period: grace.Milliseconds(), Key: typed[K](table.key), Value: require[L](b, name, s.value)}
 	node.Stores = []*topology.Store{cfg.store(node.Name, nil, "waiting records", layoutOf("key", step.Key), layoutOf("value", step.Value))}
 	node.Open = func(t *task.Task) {
-		rows := table.versions.open(t)
-		find := versionFinder(rows, given.lateOutlet(t, name))
-		s.outlet(t).Subscribe(step.Open(t, rows, j.lookUp(t, find, result)))
+		rows := operator.VersionsOf(table.rows(t))
+		find := versionFinder(rows, lateRecordsOf(t, given, name))
+		recordsOf(t, s).Subscribe(step.Open(t, rows, j.lookUp(t, find, result)))
 	}
 	return result
 }

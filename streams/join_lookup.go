@@ -27,15 +27,15 @@ func joinTable[K, L, R, O any](given Stream[K, L], table Table[K, R], name strin
 	s, result := j.addTableJoin(given, table, name)
 	result.node.Open = func(t *task.Task) {
 		var find rowFinder[K, L, R]
-		if table.versions != nil {
-			find = versionFinder(table.versions.open(t), given.lateOutlet(t, name))
+		if table.versioned {
+			find = versionFinder(operator.VersionsOf(table.rows(t)), lateRecordsOf(t, given, name))
 		} else {
-			find = latestFinder[L](table.lookup(t))
+			find = latestFinder[L](table.rows(t).Get)
 		}
 		if len(result.node.Repartitions()) > 0 {
 			find = find.watchedBy(join.NewOrder(t, table.node.Repartitions()))
 		}
-		s.outlet(t).Subscribe(j.lookUp(t, find, result))
+		recordsOf(t, s).Subscribe(j.lookUp(t, find, result))
 	}
 	return result
 }
@@ -50,14 +50,14 @@ func (find rowFinder[K, L, R]) watchedBy(order *join.Order) rowFinder[K, L, R] {
 
 // addTableJoin adds the named node of a join with a table, and returns its input and its result.
 func (j joiner[K, L, R, O]) addTableJoin(given Stream[K, L], table Table[K, R], name string) (Stream[K, L], Stream[K, O]) {
-	s := given.partitioned(name, name, table.key)
+	s := partition(given, name, name, table.key)
 	checkKeyFormats(s.b, name, s.key, table.key)
 	node := j.add(s.b, name, "stream-table", s.node, table.node)
-	if table.versions != nil {
+	if table.versioned {
 		node.Timed = true
 		node.LateInputs = []*topology.Node{given.node}
 	}
-	return s, Stream[K, O]{b: s.b, node: node, key: table.key, value: serdeFor[O](s.b, s.value, table.value)}
+	return s, newStream[K, O](&stream{b: s.b, node: node, key: table.key, value: serdeFor[O](s.b, s.value, table.value)})
 }
 
 func latestFinder[L, K, R any](get func(K) operator.Row[R]) rowFinder[K, L, R] {
@@ -99,13 +99,13 @@ func LeftJoinGlobal[K, L, G, R, O any](s Stream[K, L], table GlobalTable[G, R], 
 }
 
 func joinGlobal[K, L, G, R, O any](s Stream[K, L], table GlobalTable[G, R], tableKey func(K, L) G, j joiner[K, L, R, O]) Stream[K, O] {
-	node := s.child("global-" + string(j.kind))
+	node := addChild(s.stream, "global-"+string(j.kind))
 	node.Global = table.store
-	result := Stream[K, O]{s.b, node, s.key, serdeFor[O](s.b, s.value, table.codec.Value), s.rekeyed}
+	result := newStream[K, O](&stream{b: s.b, node: node, key: s.key, value: serdeFor[O](s.b, s.value, table.codec.Value), rekeyed: s.rekeyed})
 	node.Open = func(t *task.Task) {
-		get := table.codec.Lookup(t, t.Global(table.store.Name))
+		get := operator.Lookup(table.codec, t, t.Global(table.store.Name))
 		find := func(r operator.Record[K, L]) (operator.Row[R], bool) { return get(tableKey(r.Key, r.Value)), true }
-		s.outlet(t).Subscribe(j.lookUp(t, find, result))
+		recordsOf(t, s).Subscribe(j.lookUp(t, find, result))
 	}
 	return result
 }
@@ -115,7 +115,7 @@ type rowFinder[K, L, R any] func(operator.Record[K, L]) (row operator.Row[R], ha
 
 // lookUp returns the function with which the opening step joins a record, and emits to result.
 func (j joiner[K, L, R, O]) lookUp(t *task.Task, find rowFinder[K, L, R], result Stream[K, O]) func(operator.Record[K, L]) {
-	out, dropped := result.outlet(t), t.Counter(task.Dropped)
+	out, dropped := recordsOf(t, result), t.Counter(task.Dropped)
 	return func(r operator.Record[K, L]) {
 		if r.NullValue {
 			dropped.Add(1)

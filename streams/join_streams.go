@@ -105,15 +105,15 @@ func OuterJoin[K, L, R, O any](left Stream[K, L], right Stream[K, R], name strin
 func joinStreams[K, L, R, O any](left Stream[K, L], right Stream[K, R], name string, window JoinWindow,
 	j joiner[K, L, R, O], opts []StoreOption,
 ) Stream[K, O] {
-	b, key := left.b, left.key
-	if key == nil || left.rekeyed && !right.rekeyed {
-		key = right.key
+	b, known := left.b, left.key
+	if known == nil || left.rekeyed && !right.rekeyed {
+		known = right.key
 	}
-	key = require(b, name, key)
+	key := require[K](b, name, known)
 	givenLeft, givenRight := left, right
-	left, right = left.partitioned(name, name+"-left", key), right.partitioned(name, name+"-right", key)
+	left, right = partition(left, name, name+"-left", key), partition(right, name, name+"-right", key)
 	checkKeyFormats(b, name, left.key, right.key)
-	leftValue, rightValue := require(b, name, left.value), require(b, name, right.value)
+	leftValue, rightValue := require[L](b, name, left.value), require[R](b, name, right.value)
 
 	cfg := newStoreConfig(opts)
 	cfg.check(b, name, false)
@@ -126,11 +126,11 @@ func joinStreams[K, L, R, O any](left Stream[K, L], right Stream[K, R], name str
 	}
 	step.Window.Grace = max(step.Window.Grace, b.graph().DisorderBefore(node))
 	node.Disorder = step.Window.Delay(j.kind)
-	result := Stream[K, O]{b: b, node: node, key: key, value: serdeFor[O](b, leftValue, rightValue)}
+	result := newStream[K, O](&stream{b: b, node: node, key: key, value: serdeFor[O](b, leftValue, rightValue)})
 	node.Open = func(t *task.Task) {
-		l := join.Side[K, L]{Records: left.outlet(t), Late: givenLeft.lateOutlet(t, name)}
-		r := join.Side[K, R]{Records: right.outlet(t), Late: givenRight.lateOutlet(t, name)}
-		step.Open(t, l, r, result.outlet(t))
+		l := join.Side[K, L]{Records: recordsOf(t, left), Late: lateRecordsOf(t, givenLeft, name)}
+		r := join.Side[K, R]{Records: recordsOf(t, right), Late: lateRecordsOf(t, givenRight, name)}
+		step.Open(t, l, r, recordsOf(t, result))
 	}
 	return result
 }

@@ -38,7 +38,7 @@ func joinTables[K, L, R, O any](left Table[K, L], right Table[K, R], name string
 	node := j.add(b, name, "table", left.node, right.node)
 	step := join.Tables[K, L, R, O]{Kind: j.kind, Join: j.fn}
 	return materialize(b, node, left.key, serdeFor[O](b, left.value, right.value), opts,
-		func(t *task.Task, rows *operator.KeyValues[K, O]) { step.Open(t, left.in(t), right.in(t), rows) })
+		func(t *task.Task, rows *operator.KeyValues[K, O]) { step.Open(t, left.rows(t), right.rows(t), rows) })
 }
 
 // JoinForeignKey returns a table with the keys of the left table, in which each left row is joined
@@ -68,27 +68,30 @@ func joinForeignKey[K, L, F, R, O any](left Table[K, L], right Table[F, R], name
 	b := left.b
 	step := join.ForeignKey[K, L, F, R, O]{
 		ResultStore: name, SubscriptionStore: name + "-subscriptions", Kind: j.kind,
-		LeftKey: left.key, RightKey: right.key, Right: require(b, name, right.value), Reference: foreignKey, Join: j.fn,
+		LeftKey: typed[K](left.key), RightKey: typed[F](right.key), Right: require[R](b, name, right.value),
+		Reference: foreignKey, Join: j.fn,
 	}
 	subscriber := b.graph().Add("foreign-key-subscribe", left.node)
-	sent := Stream[F, join.Subscription]{b, subscriber, right.key, join.SubscriptionSerde{}, true}
-	local := Stream[K, join.Response]{node: subscriber}
-	subscriber.Open = func(t *task.Task) { step.OpenSubscriber(t, left.in(t), sent.outlet(t), local.outlet(t)) }
+	sent := newStream[F, join.Subscription](&stream{b: b, node: subscriber, key: right.key, value: join.SubscriptionSerde{}, rekeyed: true})
+	local := newStream[K, join.Response](&stream{node: subscriber})
+	subscriber.Open = func(t *task.Task) { step.OpenSubscriber(t, left.rows(t), recordsOf(t, sent), recordsOf(t, local)) }
 
-	subscriptions := sent.partitioned(name, name+"-subscriptions", right.key)
+	subscriptions := partition(sent, name, name+"-subscriptions", right.key)
 	responder := b.graph().Add("foreign-key-respond", subscriptions.node, right.node)
 	responder.Keyed = true
 	subscriber.Helper, responder.Helper = true, true
 	responder.Stores = []*topology.Store{storeConfig{inMemory: newStoreConfig(opts).inMemory}.store(step.SubscriptionStore, nil,
-		"subscriptions", layoutOf("foreign key", right.key), layoutOf("left key", left.key))}
-	answered := Stream[K, join.Response]{b, responder, left.key, join.ResponseSerde{}, true}
-	responder.Open = func(t *task.Task) { step.OpenResponder(t, right.in(t), subscriptions.outlet(t), answered.outlet(t)) }
+		"subscriptions", layoutOf("foreign key", step.RightKey), layoutOf("left key", step.LeftKey))}
+	answered := newStream[K, join.Response](&stream{b: b, node: responder, key: left.key, value: join.ResponseSerde{}, rekeyed: true})
+	responder.Open = func(t *task.Task) {
+		step.OpenResponder(t, right.rows(t), recordsOf(t, subscriptions), recordsOf(t, answered))
+	}
 
-	responses := answered.partitioned(name, name+"-responses", left.key)
+	responses := partition(answered, name, name+"-responses", left.key)
 	node := j.add(b, name, "foreign-key", subscriber, responses.node)
 	result := materialize(b, node, left.key, serdeFor[O](b, left.value, right.value), opts,
 		func(t *task.Task, rows *operator.KeyValues[K, O]) {
-			step.OpenResolver(t, left.in(t), rows, local.outlet(t), responses.outlet(t))
+			step.OpenResolver(t, left.rows(t), rows, recordsOf(t, local), recordsOf(t, responses))
 		})
 	subscriber.Stores = node.Stores
 	return result

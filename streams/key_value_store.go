@@ -23,7 +23,9 @@ type KeyValueStore[K, V any] struct {
 // NewKeyValueStore describes a store. A key and its value can have 8 MiB together.
 func NewKeyValueStore[K, V any](name string, key Serde[K], value Serde[V], opts ...StoreOption) KeyValueStore[K, V] {
 	cfg := newStoreConfig(opts)
-	return KeyValueStore[K, V]{keyValueStore(name, cfg, key, value), cfg, key, value}
+	store := keyValueStore(name, cfg, recordTypeOf[K, V](), key, value)
+	store.Query = operator.KeyValueCodec[K, V]{Key: key, Value: value, Versioned: cfg.versioned}
+	return KeyValueStore[K, V]{store, cfg, key, value}
 }
 
 func (s KeyValueStore[K, V]) attach(b *Builder, node string) *topology.Store {
@@ -41,8 +43,8 @@ func (s KeyValueStore[K, V]) In(c Scope) *KeyValues[K, V] {
 	t := c.processorScope().use(s.store)
 	return task.Local(t, s.store, func() *KeyValues[K, V] {
 		unused := new(task.Outlet[operator.Change[K, V]])
-		table := operator.NewTable(t, operator.TableConfig[V]{Store: s.store.Name, Value: s.value}, unused)
-		return &KeyValues[K, V]{rows: operator.NewKeyValues(table, s.key, s.cfg.ttl.Milliseconds())}
+		cfg := &operator.KeyValuesConfig{Store: s.store.Name, TTL: s.cfg.ttl.Milliseconds()}
+		return &KeyValues[K, V]{rows: operator.NewKeyValues(t, cfg, s.key, s.value, unused)}
 	})
 }
 
@@ -69,7 +71,7 @@ func (kv *KeyValues[K, V]) Get(key K) (V, bool) {
 // Put sets the value of key. A TTL counts from the task's stream time, or behind a repartition topic
 // from the time of the record.
 func (kv *KeyValues[K, V]) Put(key K, value V) {
-	kv.rows.Put(key, operator.Row[V]{Value: value, Time: kv.rows.Now(), OK: true})
+	kv.rows.Put(key, operator.Row[V]{Value: value, Time: kv.rows.Lifetimes.Now(), OK: true})
 }
 
 // Delete removes key.
@@ -93,8 +95,8 @@ func (kv *KeyValues[K, V]) Prefix(prefix K) iter.Seq2[K, V] {
 
 func (kv *KeyValues[K, V]) scan(from, to []byte) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
-		for key, value := range kv.rows.Store.Scan(from, to) {
-			if !kv.rows.Expired(value) && !yield(kv.rows.Key(key), kv.rows.Row(value).Value) {
+		for key, value := range kv.rows.Table.Store.Scan(from, to) {
+			if !kv.rows.Lifetimes.Expired(value) && !yield(kv.rows.Key(key), kv.rows.Table.Row(value).Value) {
 				return
 			}
 		}

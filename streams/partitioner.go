@@ -67,20 +67,27 @@ func NewPartitioner(name string, fn func(key []byte, partitions int32) int32) Pa
 // [Stream.To] writes by it. For a topic that is read, it says how its producers place keys: queries
 // look for keys there, and the streams and tables that are repartitioned to be joined with it are
 // placed alike. Topics with different partitioners can be joined only after a [Stream.Repartition].
+//
+//go:noinline
 func (t Topic[K, V]) WithPartitioner(p Partitioner) Topic[K, V] {
-	t.partitioner = p
+	t.options = t.options.clone()
+	t.options.partitioner = p
 	return t
 }
 
 // Partition returns the partition that key is on if the topic has that many partitions.
 func (t Topic[K, V]) Partition(key K, partitions int32) (int32, error) {
+	return specOf(t).partition(partitions, func() ([]byte, error) { return t.key.Encode([]byte{}, key) })
+}
+
+func (t topicSpec) partition(partitions int32, encodeKey func() ([]byte, error)) (int32, error) {
 	if err := t.checkFormat(); err != nil {
 		return 0, err
 	}
 	if partitions < 1 {
 		return 0, fmt.Errorf("topic %q cannot have %d partitions", t.name, partitions)
 	}
-	encoded, err := t.key.Encode([]byte{}, key)
+	encoded, err := encodeKey()
 	if err != nil {
 		return 0, fmt.Errorf("encoding the key: %w", err)
 	}

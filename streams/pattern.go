@@ -18,5 +18,5 @@ import (
 // [Stream.Repartition].
 func NewTopicPattern[K, V any](pattern string, key Serde[K], value Serde[V]) Topic[K, V] {
 	p := topology.NewPattern(pattern)
-	return Topic[K, V]{name: p.String(), key: key, value: value, pattern: p}
+	return Topic[K, V]{name: p.String(), key: key, value: value, options: &topicOptions{pattern: p}}
 }

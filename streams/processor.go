@@ -52,20 +52,23 @@ type Store interface {
 // If there are stores, the processor gets all records of a key in one task. Processors that are
 // given the same store share it.
 func Process[K, V, K2, V2 any](s Stream[K, V], name string, open func(*Context[K2, V2]) Processor[K, V], stores ...Store) Stream[K2, V2] {
-	s, node := s.addProcessor(name, stores)
+	in, node := addProcessor(s.stream, name, stores)
+	s.stream = in
 	return openProcessor(s, withKeys[K2, V2](s, node), open)
 }
 
 // ProcessValues is Process for a processor that emits only keys that its task has received, so
 // that its output needs no repartitioning.
 func ProcessValues[K, V, R any](s Stream[K, V], name string, open func(*Context[K, R]) Processor[K, V], stores ...Store) Stream[K, R] {
-	s, node := s.addProcessor(name, stores)
+	in, node := addProcessor(s.stream, name, stores)
+	s.stream = in
 	return openProcessor(s, withValues[R](s, node), open)
 }
 
-func (s Stream[K, V]) addProcessor(name string, stores []Store) (Stream[K, V], *topology.Node) {
+// addProcessor adds the node of a processor, and returns it with its input.
+func addProcessor(s *stream, name string, stores []Store) (*stream, *topology.Node) {
 	if len(stores) > 0 {
-		s = s.partitioned(name, name, s.key).withTimers(name, stores)
+		s = withTimers(partitioned(s, name, name, s.key), name, stores)
 	}
 	node := s.b.graph().AddNamed(name, "process", s.node)
 	node.Keyed = len(stores) > 0
@@ -78,7 +81,7 @@ func (s Stream[K, V]) addProcessor(name string, stores []Store) (Stream[K, V], *
 
 func openProcessor[K, V, K2, V2 any](from Stream[K, V], to Stream[K2, V2], open func(*Context[K2, V2]) Processor[K, V]) Stream[K2, V2] {
 	to.node.Open = func(t *task.Task) {
-		c := &Context[K2, V2]{scope: scope{task: t, node: to.node, opening: true}, out: to.outlet(t)}
+		c := &Context[K2, V2]{scope: scope{task: t, node: to.node, opening: true}, out: recordsOf(t, to)}
 		process := open(c)
 		if c.opening = false; process == nil {
 			t.Check(errors.New("its open function returned no processor"))
@@ -88,9 +91,9 @@ func openProcessor[K, V, K2, V2 any](from Stream[K, V], to Stream[K2, V2], open 
 			t.Check(process(publicRecord(t, r)))
 		})
 		if c.eventTimers != nil {
-			receive = operator.FireByEventTime(t, c.eventTimers, from.key, from.value, receive)
+			receive = operator.FireByEventTime(t, c.eventTimers, typed[K](from.key), typed[V](from.value), receive)
 		}
-		from.outlet(t).Subscribe(receive)
+		recordsOf(t, from).Subscribe(receive)
 	}
 	return to
 }

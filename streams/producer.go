@@ -18,28 +18,33 @@ import (
 // event time. It is idempotent, and waits for all in-sync replicas. Its methods are safe for
 // concurrent use, and concurrent calls share batches.
 type Producer[K, V any] struct {
-	topic  Topic[K, V]
-	writer *produce.Writer
+	topic        Topic[K, V]
+	eventTime    timeFinder[K, V]
+	staleHeaders []string
+	writer       *produce.Writer
 }
 
 // NewProducer returns a producer for topic, which must exist. It does no I/O, and takes the options
 // [Brokers], [ClientOptions] and [Logger].
 func NewProducer[K, V any](topic Topic[K, V], opts ...Option) (*Producer[K, V], error) {
+	spec := specOf(topic)
 	cfg, err := newClientConfig("streams-producer", opts)
-	if err = errors.Join(err, topic.check(), topology.CheckTopicName(topic.name)); err != nil {
+	if err = errors.Join(err, spec.check(), topology.CheckTopicName(topic.name)); err != nil {
 		return nil, err
 	}
 	writer, err := produce.NewWriter(produce.WriterConfig{
 		Client:       cfg.Client,
 		Topic:        topic.name,
 		PartitionKey: task.PartitionKeyOf(topic.key),
-		Partitioner:  topic.partitioner.partitioner,
+		Partitioner:  spec.partitioner.partitioner,
 		Logger:       cfg.Logger,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Producer[K, V]{topic: topic, writer: writer}, nil
+	eventTime, _ := spec.eventTime.(timeFinder[K, V])
+	staleHeaders := spec.staleHeaders(recordTypeOf[K, V]())
+	return &Producer[K, V]{topic: topic, eventTime: eventTime, staleHeaders: staleHeaders, writer: writer}, nil
 }
 
 // Send writes a record, as [Producer.SendRecords] does.
@@ -70,7 +75,7 @@ func (p *Producer[K, V]) SendRecords(ctx context.Context, records ...Record[K, V
 }
 
 func (p *Producer[K, V]) encode(r Record[K, V]) (_ *kgo.Record, err error) {
-	raw := &kgo.Record{Topic: p.topic.name, Partition: -1, Offset: -1, Headers: without(r.Headers, p.topic.staleHeaders())}
+	raw := &kgo.Record{Topic: p.topic.name, Partition: -1, Offset: -1, Headers: without(r.Headers, p.staleHeaders)}
 	if !r.NullKey {
 		if raw.Key, err = encodeNotNull(p.topic.key, r.Key); err != nil {
 			return nil, fmt.Errorf("encoding the key: %w", err)
@@ -83,8 +88,11 @@ func (p *Producer[K, V]) encode(r Record[K, V]) (_ *kgo.Record, err error) {
 	}
 	ms := r.Time.UnixMilli()
 	if r.Time.IsZero() {
-		now := operator.Record[K, V]{Key: r.Key, Value: r.Value, Time: time.Now().UnixMilli(), NullKey: r.NullKey, NullValue: r.NullValue}
-		if ms, err = p.topic.eventTime(raw, &now); err != nil {
+		ms = time.Now().UnixMilli()
+	}
+	if r.Time.IsZero() && p.eventTime != nil {
+		now := operator.Record[K, V]{Key: r.Key, Value: r.Value, Time: ms, NullKey: r.NullKey, NullValue: r.NullValue}
+		if ms, err = p.eventTime(raw, now); err != nil {
 			return nil, err
 		}
 	}

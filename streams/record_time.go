@@ -21,32 +21,54 @@ type SourceRecord[K, V any] struct {
 
 // WithRecordTime is [Topic.WithTime] for a function that sees the whole record, also that of a
 // tombstone. An error fails the record. Of the two, the one that is called last takes effect.
+//
+//go:noinline
 func (t Topic[K, V]) WithRecordTime(fn func(SourceRecord[K, V]) (time.Time, error)) Topic[K, V] {
-	t.time, t.recordTime = nil, fn
+	t.options = t.options.clone()
+	t.options.eventTime = timeInRecord(fn)
 	return t
 }
 
-// eventTime returns the time of r, which is the decoded form of raw, in milliseconds.
-func (t *Topic[K, V]) eventTime(raw *kgo.Record, r *operator.Record[K, V]) (int64, error) {
-	switch {
-	case t.time != nil && !r.NullValue:
-		return t.time(r.Value).UnixMilli(), nil
-	case t.recordTime == nil:
-		return r.Time, nil
+// timeFinder returns the time of r, which is the decoded form of raw, in milliseconds. If it is nil,
+// records keep their timestamps.
+type timeFinder[K, V any] func(raw *kgo.Record, r operator.Record[K, V]) (int64, error)
+
+//go:noinline
+func timeInValue[K, V any](fn func(V) time.Time) timeFinder[K, V] {
+	if fn == nil {
+		return nil
 	}
-	at, err := t.recordTime(SourceRecord[K, V]{
-		Record: Record[K, V]{
-			Key:       r.Key,
-			Value:     r.Value,
-			Time:      timeOf(r.Time),
-			Headers:   slices.Clip(raw.Headers),
-			NullKey:   r.NullKey,
-			NullValue: r.NullValue,
-		},
-		Topic:     raw.Topic,
-		Partition: raw.Partition,
-		Offset:    raw.Offset,
-	})
+	return func(_ *kgo.Record, r operator.Record[K, V]) (int64, error) {
+		if r.NullValue {
+			return r.Time, nil
+		}
+		return fn(r.Value).UnixMilli(), nil
+	}
+}
+
+//go:noinline
+func timeInRecord[K, V any](fn func(SourceRecord[K, V]) (time.Time, error)) timeFinder[K, V] {
+	if fn == nil {
+		return nil
+	}
+	return func(raw *kgo.Record, r operator.Record[K, V]) (int64, error) {
+		return foundTime(fn(SourceRecord[K, V]{
+			Record: Record[K, V]{
+				Key:       r.Key,
+				Value:     r.Value,
+				Time:      timeOf(r.Time),
+				Headers:   slices.Clip(raw.Headers),
+				NullKey:   r.NullKey,
+				NullValue: r.NullValue,
+			},
+			Topic:     raw.Topic,
+			Partition: raw.Partition,
+			Offset:    raw.Offset,
+		}))
+	}
+}
+
+func foundTime(at time.Time, err error) (int64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("finding the event time: %w", err)
 	}

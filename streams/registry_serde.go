@@ -18,9 +18,9 @@ type registrySerde[T any] interface {
 }
 
 // forState returns the serde with which the values of an input topic are stored and repartitioned.
-func forState[T any](b *Builder, serde Serde[T]) Serde[T] {
-	if s, ok := serde.(registrySerde[T]); ok {
-		if own, ok := s.ForState(b.graph().App()).(Serde[T]); ok {
+func (d *dataType) forState(b *Builder, serde any) any {
+	if s, ok := serde.(interface{ ForState(app string) any }); ok && d.usesRegistry(serde) {
+		if own := s.ForState(b.graph().App()); d.fits(own) {
 			return own
 		}
 	}
@@ -43,11 +43,11 @@ const valueSchemaHeader = "__value_schema_id"
 
 // staleHeaders names the headers that must not be copied to the topic. They identify the schema of an
 // input record, and readers would prefer them to the id that the topic's serde writes.
-func (t Topic[K, V]) staleHeaders() (names []string) {
-	if _, ok := t.key.(registrySerde[K]); ok {
+func (t topicSpec) staleHeaders(types *recordType) (names []string) {
+	if types.key.usesRegistry(t.key) {
 		names = append(names, "__key_schema_id")
 	}
-	if _, ok := t.value.(registrySerde[V]); ok {
+	if types.value.usesRegistry(t.value) {
 		names = append(names, valueSchemaHeader)
 	}
 	return names

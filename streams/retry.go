@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/streams/internal/task"
+	"github.com/moldau/moldau/streams/internal/topology"
 )
 
 // Failure is a failure of a step, as the function of [Decide] sees it.
@@ -68,14 +69,18 @@ func Retry(retries int, delay time.Duration, then ErrorPolicy) ErrorPolicy {
 
 // OnError sets the policy of the step that has returned s, in place of the topology's, and returns
 // s. For a source that covers decoding and event time.
+//
+//go:noinline
 func (s Stream[K, V]) OnError(p ErrorPolicy) Stream[K, V] {
-	s.b.graph().SetStepPolicy(s.node, p.checked(s.b, s.node.Name))
+	setPolicy(s.b, s.node, &p)
 	return s
 }
 
 // OnError sets the policy of the step that has returned t, in place of the topology's, and returns t.
+//
+//go:noinline
 func (t Table[K, V]) OnError(p ErrorPolicy) Table[K, V] {
-	t.b.graph().SetStepPolicy(t.node, p.checked(t.b, t.node.Name))
+	setPolicy(t.b, t.node, &p)
 	return t
 }
 
@@ -91,4 +96,8 @@ func (p ErrorPolicy) checked(b *Builder, node string) task.Policy {
 		b.graph().Fail(node, "%w", p.err)
 	}
 	return p.policy
+}
+
+func setPolicy(b *Builder, node *topology.Node, p *ErrorPolicy) {
+	b.graph().SetStepPolicy(node, p.checked(b, node.Name))
 }

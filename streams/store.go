@@ -1,8 +1,6 @@
 package streams
 
 import (
-	"fmt"
-	"reflect"
 	"strings"
 	"time"
 
@@ -69,11 +67,6 @@ func (c storeConfig) store(name string, query any, layout ...string) *topology.S
 		layout = append(layout, "versioned")
 	}
 	return &topology.Store{Name: name, Layout: strings.Join(layout, ", "), InMemory: c.inMemory, TTL: c.ttl, Query: query}
-}
-
-// layoutOf describes stored values of type T by that type and their format.
-func layoutOf[T any](what string, serde Serde[T]) string {
-	return fmt.Sprintf("%s %v as %s", what, reflect.TypeFor[T](), formatOf(serde))
 }
 
 func formatOf(serde any) string {

@@ -35,7 +35,7 @@ const tableViewName = "streams-table-view"
 // on disk, and a start reads only what is new.
 func NewTableView[K, V any](topic Topic[K, V], opts ...Option) (*TableView[K, V], error) {
 	cfg, err := newClientConfig(tableViewName, opts, func(c *config) { c.StateDir, c.MemoryBytes = "", 0 })
-	if err = errors.Join(err, topic.check()); err != nil {
+	if err = errors.Join(err, specOf(topic).check()); err != nil {
 		return nil, err
 	}
 	var storeOpts []StoreOption

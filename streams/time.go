@@ -46,19 +46,18 @@ func LateRecords[K, V any](s Stream[K, V], step string) Stream[K, V] {
 			"call it after that step, with the stream that was passed to WindowBy, Part, ToTable or the join")
 		owner = s.node
 	}
-	late := s
-	late.node = s.b.graph().Add("late-records", owner)
-	late.node.Open = func(t *task.Task) { s.lateOutlet(t, step).Subscribe(late.outlet(t).Emit) }
+	late := Stream[K, V]{stream: streamAt(s.stream, s.b.graph().Add("late-records", owner))}
+	late.node.Open = func(t *task.Task) { lateRecordsOf(t, s, step).Subscribe(recordsOf(t, late).Emit) }
 	return late
 }
 
-// lateOutlet carries the records of s that the named step finds late.
-func (s Stream[K, V]) lateOutlet(t *task.Task, step string) *task.Outlet[operator.Record[K, V]] {
-	type key struct {
-		input *topology.Node
-		step  string
-	}
-	return task.Local(t, key{input: s.node, step: step}, func() *task.Outlet[operator.Record[K, V]] {
-		return task.NewOutlet[operator.Record[K, V]](t)
-	})
+// lateKey identifies an outlet of lateRecordsOf.
+type lateKey struct {
+	input *topology.Node
+	step  string
+}
+
+// lateRecordsOf returns the outlet for the records of s that the named step finds late.
+func lateRecordsOf[K, V any](t *task.Task, s Stream[K, V], step string) *task.Outlet[operator.Record[K, V]] {
+	return task.OutletOf[operator.Record[K, V]](t, lateKey{input: s.node, step: step})
 }

@@ -53,7 +53,7 @@ type timerStore interface{ byEventTime() bool }
 func (s TimerStore[K]) byEventTime() bool { return s.clock != WallClock }
 
 // withTimers returns the input of the named processor, with the serdes that its timers need.
-func (s Stream[K, V]) withTimers(name string, stores []Store) Stream[K, V] {
+func withTimers(s *stream, name string, stores []Store) *stream {
 	byEventTime := slices.DeleteFunc(slices.Clone(stores), func(store Store) bool {
 		timers, ok := store.(timerStore)
 		return !ok || !timers.byEventTime()
@@ -62,8 +62,9 @@ func (s Stream[K, V]) withTimers(name string, stores []Store) Stream[K, V] {
 		s.b.graph().Fail(name, "it has %d timer stores by StreamTime; use one, with a key type that tells the timers apart", len(byEventTime))
 	}
 	if len(byEventTime) > 0 {
-		s.key = require(s.b, name, s.key)
-		s.value = require(s.b, name, s.value)
+		s = new(*s)
+		s.key = s.types.key.require(s.b, name, s.key)
+		s.value = s.types.value.require(s.b, name, s.value)
 	}
 	return s
 }

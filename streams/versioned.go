@@ -7,7 +7,6 @@ import (
 
 	"github.com/moldau/moldau/streams/internal/operator"
 	"github.com/moldau/moldau/streams/internal/state"
-	"github.com/moldau/moldau/streams/internal/task"
 )
 
 // Versioned makes a table keep the earlier rows of its keys, for history behind the highest event
@@ -37,30 +36,6 @@ func (c storeConfig) checkTable(b *Builder, node string) {
 	case c.history < 0:
 		b.graph().Fail(node, "its history is %v; it must not be negative", c.history)
 	}
-}
-
-// versions is how steps read a versioned table.
-type versions[K, V any] struct {
-	history time.Duration
-	// open returns the table for the opening step, whose node must be Timed.
-	open func(*task.Task) operator.Versions[K, V]
-}
-
-// mapVersions returns the versions of a table that apply computes from another, row by row. If that
-// one has none, it returns nil.
-func mapVersions[K, V, R any](v *versions[K, V], apply func(K, operator.Row[V]) operator.Row[R]) *versions[K, R] {
-	if v == nil {
-		return nil
-	}
-	open := func(t *task.Task) operator.Versions[K, R] {
-		parent := v.open(t)
-		at := func(key K, ms int64) (operator.Row[R], bool) {
-			row, known := parent.At(key, ms)
-			return apply(key, row), known
-		}
-		return operator.Versions[K, R]{At: at, Start: parent.Start, Expiring: parent.Expiring}
-	}
-	return &versions[K, R]{history: v.history, open: open}
 }
 
 // ErrExpired says that a versioned table no longer has the rows of the time that was asked for.

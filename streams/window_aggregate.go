@@ -21,13 +21,13 @@ func WindowBy[K, V any](s Stream[K, V], windows Windows) WindowedStream[K, V] {
 
 // Count counts the records of each key and window.
 func (s WindowedStream[K, V]) Count(name string, opts ...StoreOption) Table[Windowed[K], int64] {
-	return aggregateWindows(s.stream.counted(), name, s.windows, func(a, b int64) int64 { return a + b }, opts)
+	return aggregateWindows(Cogroup(counted(s.stream)), name, s.windows, func(a, b int64) int64 { return a + b }, opts)
 }
 
 // Reduce combines the values of each key and window: the first stands as it is, and fn adds each
 // further one. fn also combines the totals of two sessions that merge.
 func (s WindowedStream[K, V]) Reduce(name string, fn func(total, value V) V, opts ...StoreOption) Table[Windowed[K], V] {
-	return aggregateWindows(s.stream.reduced(fn), name, s.windows, fn, opts)
+	return aggregateWindows(Cogroup(reduced(s.stream, fn)), name, s.windows, fn, opts)
 }
 
 // AggregateWindows is [Aggregate] for each key and window. add must not change the value that it
@@ -59,7 +59,7 @@ func CogroupSessions[K, A any](g Cogrouped[K, A], name string, sessions Windows,
 }
 
 func aggregateWindows[K, A any](g Cogrouped[K, A], name string, windows Windows, merge func(A, A) A, opts []StoreOption) Table[Windowed[K], A] {
-	a := g.add(name, "aggregate-windows")
+	a := addAggregation(name, "aggregate-windows", streamsOf(g.parts))
 	b, node, options := a.b, a.node, newStoreConfig(opts)
 	options.check(b, node.Name, false)
 	if err := windows.check(); err != nil {
@@ -68,7 +68,7 @@ func aggregateWindows[K, A any](g Cogrouped[K, A], name string, windows Windows,
 		b.graph().Fail(node.Name, "sessions need a function that merges two aggregates; use AggregateSessions or CogroupSessions")
 	}
 
-	key, value := require(b, node.Name, a.key), require(b, node.Name, a.value)
+	key, value := require[K](b, node.Name, a.key), require[A](b, node.Name, g.parts[0].value)
 	cfg := window.Config[K, Windowed[K], A]{
 		Spec: windows.spec(), Key: key, Join: joinWindowed[K], Split: splitWindowed[K], Merge: merge,
 		Table: operator.TableConfig[A]{Store: node.Name, Value: value, EveryUpdate: options.everyUpdate},
@@ -76,18 +76,24 @@ func aggregateWindows[K, A any](g Cogrouped[K, A], name string, windows Windows,
 	cfg.Spec.Grace = max(cfg.Spec.Grace, b.graph().DisorderBefore(node))
 	node.Keyed, node.Timed = true, true
 	for _, part := range g.parts {
-		node.LateInputs = append(node.LateInputs, part.node)
+		node.LateInputs = append(node.LateInputs, part.stream.node)
 	}
 	node.Stores = []*topology.Store{windowCodec[K, A]{cfg.Spec, key, value}.store(node.Name, options)}
 	node.Stores[0].EmitOnClose = cfg.Spec.OnClose
 
-	table := Table[Windowed[K], A]{b: b, node: node, key: WindowedSerde(key), value: value}
+	result := Table[Windowed[K], A]{table: &table{
+		b: b, node: node, types: recordTypeOf[Windowed[K], A](), key: WindowedSerde(key), value: value,
+		needOld: func() { cfg.Table.NeedOld = true },
+	}}
 	aggregatorIn := func(t *task.Task) *window.Aggregator[K, Windowed[K], A] {
-		return task.Local(t, node, func() *window.Aggregator[K, Windowed[K], A] { return window.NewAggregator(t, cfg, table.outlet(t)) })
+		return task.Local(t, node, func() *window.Aggregator[K, Windowed[K], A] {
+			return window.NewAggregator(t, cfg, changesOf(t, result))
+		})
 	}
-	node.Open = func(t *task.Task) { a.feed(t, aggregatorIn(t).Add) }
-	table.lookup = func(t *task.Task) func(Windowed[K]) operator.Row[A] { return aggregatorIn(t).Get }
-	table.watch = func(t *task.Task, receive func(operator.Change[Windowed[K], A])) { aggregatorIn(t).Watch(receive) }
-	table.needOld = func() { cfg.Table.NeedOld = true }
-	return table
+	node.Open = func(t *task.Task) { feedParts(t, a, g.parts, aggregatorIn(t).Add) }
+	result.rows = func(t *task.Task) operator.Rows[Windowed[K], A] {
+		aggregator := aggregatorIn(t)
+		return operator.Rows[Windowed[K], A]{Get: aggregator.Get, Watch: aggregator.Watch}
+	}
+	return result
 }

@@ -79,7 +79,7 @@ type subscriber[K, L, F, R, O any] struct {
 
 // OpenSubscriber opens the first step. It responds by itself, through local, for the rows that
 // have no foreign key.
-func (j ForeignKey[K, L, F, R, O]) OpenSubscriber(t *task.Task, left Table[K, L],
+func (j ForeignKey[K, L, F, R, O]) OpenSubscriber(t *task.Task, left operator.Rows[K, L],
 	subscriptions *task.Outlet[operator.Record[F, Subscription]], local *task.Outlet[operator.Record[K, Response]],
 ) {
 	s := &subscriber[K, L, F, R, O]{ForeignKey: j, task: t, subscriptions: subscriptions, local: local}
@@ -136,7 +136,7 @@ func (s *subscriber[K, L, F, R, O]) send(foreignKey F, ms int64, subscription Su
 }
 
 // OpenResolver opens the third step, which gets the responses of the other two.
-func (j ForeignKey[K, L, F, R, O]) OpenResolver(t *task.Task, left Table[K, L], result *operator.KeyValues[K, O],
+func (j ForeignKey[K, L, F, R, O]) OpenResolver(t *task.Task, left operator.Rows[K, L], result *operator.KeyValues[K, O],
 	responses ...*task.Outlet[operator.Record[K, Response]],
 ) {
 	noted := references[K]{task: t, store: t.Store(j.ResultStore), key: j.LeftKey}

@@ -24,14 +24,6 @@ func (f Func[K, L, R, O]) flipped() Func[K, R, L, O] {
 	return func(key K, right operator.Row[R], left operator.Row[L]) O { return f(key, left, right) }
 }
 
-// Table is an input table in one task.
-type Table[K, V any] struct {
-	// Get returns the current row of a key.
-	Get func(K) operator.Row[V]
-	// Watch subscribes the opening step to every change of what Get returns.
-	Watch func(receive func(operator.Change[K, V]))
-}
-
 // writeRow writes a row of a result table. If quiet is set, it does not emit the deletion of a key
 // that has no row.
 func writeRow[K, O any](result *operator.KeyValues[K, O], key K, row operator.Row[O], quiet bool) {

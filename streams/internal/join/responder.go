@@ -41,7 +41,7 @@ type heldChange[F any] struct {
 const heldOverhead = 128
 
 // OpenResponder opens the second step.
-func (j ForeignKey[K, L, F, R, O]) OpenResponder(t *task.Task, right Table[F, R],
+func (j ForeignKey[K, L, F, R, O]) OpenResponder(t *task.Task, right operator.Rows[F, R],
 	subscriptions *task.Outlet[operator.Record[F, Subscription]], out *task.Outlet[operator.Record[K, Response]],
 ) {
 	r := &responder[K, F, R]{

@@ -13,14 +13,14 @@ type Tables[K, L, R, O any] struct {
 }
 
 // Open subscribes the opening step to both tables.
-func (j Tables[K, L, R, O]) Open(t *task.Task, left Table[K, L], right Table[K, R], result *operator.KeyValues[K, O]) {
+func (j Tables[K, L, R, O]) Open(t *task.Task, left operator.Rows[K, L], right operator.Rows[K, R], result *operator.KeyValues[K, O]) {
 	update := func(key K, l operator.Row[L], r operator.Row[R], ms int64) {
 		row := operator.Row[O]{Time: ms, OK: j.Kind.Yields(l.OK, r.OK)}
 		if row.OK {
 			row.Value = j.Join(key, l, r)
 		}
 		// A replay may take the two sides in another order, and miss a result that was emitted.
-		writeRow(result, key, row, !l.OK && !r.OK && !result.Replaying())
+		writeRow(result, key, row, !l.OK && !r.OK && !t.Replaying())
 	}
 	left.Watch(func(c operator.Change[K, L]) {
 		if r := right.Get(c.Key); r.OK || !c.New.OK || j.Kind != Inner {

@@ -10,8 +10,7 @@ import (
 
 // History makes a KeyValues versioned: the row of a key is the one with the highest time, and the
 // rows before it are kept until the table's event time has passed their end by the retention.
-type History[K, V any] struct {
-	rows      *KeyValues[K, V]
+type History struct {
 	task      *task.Task
 	store     *state.Store
 	retention int64
@@ -22,15 +21,14 @@ type History[K, V any] struct {
 	readers  []func() int64 // how far the records of each step that looks rows up have arrived
 	expiring *task.Outlet[int64]
 
-	rowBuf, keyBuf, valueBuf []byte
+	keyBuf, valueBuf []byte
 }
 
-// KeepHistory makes the table of the opening step versioned. It must emit every update.
-func (kv *KeyValues[K, V]) KeepHistory(retention int64) {
-	t := kv.task
-	h := &History[K, V]{
-		rows: kv, task: t, store: kv.Store, retention: retention,
-		timers: state.NewTimers(kv.Store, spaceExpiry), start: HistoryStart(kv.Store), expiring: task.NewOutlet[int64](t),
+// newHistory returns the history of the opening step's table.
+func newHistory(t *task.Task, store *state.Store, retention int64) *History {
+	h := &History{
+		task: t, store: store, retention: retention,
+		timers: state.NewTimers(store, spaceExpiry), start: HistoryStart(store), expiring: task.NewOutlet[int64](t),
 	}
 	h.store.OrderWrites(writeRank)
 	if h.store.Time() == state.NoTime && h.hasRows() {
@@ -39,10 +37,10 @@ func (kv *KeyValues[K, V]) KeepHistory(retention int64) {
 	}
 	h.clock = t.NewClock(task.ClockConfig{Store: h.store, Advance: h.advance})
 	t.OnTick(h.expire)
-	kv.History = h
+	return h
 }
 
-func (h *History[K, V]) hasRows() bool {
+func (h *History) hasRows() bool {
 	for range h.store.Scan([]byte{state.SpaceData}, []byte{state.SpaceData + 1}) {
 		return true
 	}
@@ -51,8 +49,7 @@ func (h *History[K, V]) hasRows() bool {
 
 // Versions is a versioned table, for a step that looks rows up by time.
 type Versions[K, V any] struct {
-	// At returns the row that key had at ms. If that has expired, known is false and the step's
-	// record is counted as late.
+	// At is that of Rows.
 	At func(key K, ms int64) (row Row[V], known bool)
 	// Start returns the earliest time for which all rows are known. The rows before it are final.
 	Start func() int64
@@ -60,59 +57,63 @@ type Versions[K, V any] struct {
 	Expiring *task.Outlet[int64]
 }
 
-// Versions returns the table for the opening step. No version expires while records that may need
-// it are still on their way through that step's repartition topics.
-func (h *History[K, V]) Versions() Versions[K, V] {
+// VersionsOf returns a versioned table for the opening step. No version expires while records that
+// may need it are still on their way through that step's repartition topics.
+func VersionsOf[K, V any](rows Rows[K, V]) Versions[K, V] {
+	h := rows.History
 	h.readers = append(h.readers, h.task.Arrived())
-	return Versions[K, V]{At: h.at, Start: func() int64 { return h.start }, Expiring: h.expiring}
+	return Versions[K, V]{At: rows.At, Start: func() int64 { return h.start }, Expiring: h.expiring}
 }
 
-func (h *History[K, V]) at(key K, ms int64) (Row[V], bool) {
-	stored, known := RowAt(h.store, h.rows.StoreKey(key), ms)
+// at is RowAt, but counts the step's record as late if the row has expired.
+func (h *History) at(storeKey []byte, ms int64) (stored []byte, known bool) {
+	stored, known = RowAt(h.store, storeKey, ms)
 	if !known {
 		h.task.CountExpired("a record is older than the history of the table that it is joined with, so it finds no row; "+
 			"lengthen the history with Versioned, or take such records with LateRecords", ms, h.start)
 	}
-	return h.rows.Row(stored), known
+	return stored, known
 }
 
 // Late reports whether the update that is being processed, with the time ms, is too old to be kept.
-func (h *History[K, V]) Late(ms int64) bool { return ms < h.oldestUpdate(ms) }
+func (h *History) Late(ms int64) bool { return ms < h.oldestUpdate(ms) }
 
-func (h *History[K, V]) oldestUpdate(ms int64) int64 {
+func (h *History) oldestUpdate(ms int64) int64 {
 	return max(h.start, h.clock.Judge(ms)-h.retention)
 }
 
-func (h *History[K, V]) write(e *state.Entry, key K, row Row[V]) {
-	if h.task.IsFuture(row.Time) {
+// admit moves the clock to an update with the time ms, and reports whether that is to be kept.
+func (h *History) admit(ms int64) bool {
+	if h.task.IsFuture(ms) {
 		h.task.Check(fmt.Errorf("the update's time, %v, is in the future, so in a versioned table it would hide all later updates of its key; "+
-			"pass the record with an error policy, or allow it with MaxFutureTime", time.UnixMilli(row.Time).UTC()))
+			"pass the record with an error policy, or allow it with MaxFutureTime", time.UnixMilli(ms).UTC()))
 	}
-	if h.Late(row.Time) {
+	if h.Late(ms) {
 		h.task.CountExpired("an update is older than the history of its table, and is dropped; lengthen the history with Versioned",
-			row.Time, h.oldestUpdate(row.Time))
-		return
+			ms, h.oldestUpdate(ms))
+		return false
 	}
-	h.clock.Observe(row.Time)
+	h.clock.Observe(ms)
 	h.expireSome()
+	return true
+}
 
-	next := version{start: row.Time}
-	if row.OK {
-		h.rowBuf = h.rows.AppendRow(h.rowBuf[:0], row)
-		next.row = h.rowBuf
-	}
-	state.CheckSize(len(e.Key()) + len(next.row) + versionOverhead)
-	if latest, found := h.latest(e); found && next.start < latest.start {
+// add records an update of e to a stored row, or nil. It reports whether that is the latest
+// version, which the caller must then write to e.
+func (h *History) add(e *state.Entry, ms int64, stored []byte) (isLatest bool) {
+	next := version{start: ms, row: stored}
+	state.CheckSize(len(e.Key()) + len(stored) + versionOverhead)
+	latest, found := h.latest(e)
+	if found && next.start < latest.start {
 		h.insert(e.Key()[1:], next, latest.start)
-		h.rows.out.Emit(Change[K, V]{Key: key, New: row, Superseded: true})
-	} else {
-		h.supersede(e.Key()[1:], latest, found, next)
-		h.rows.WriteStored(e, key, row, next.row)
+		return false
 	}
+	h.supersede(e.Key()[1:], latest, found, next)
+	return true
 }
 
 // latest returns the latest version of an entry in state.SpaceData, without an end.
-func (h *History[K, V]) latest(e *state.Entry) (v version, found bool) {
+func (h *History) latest(e *state.Entry) (v version, found bool) {
 	if e.Value() != nil {
 		return version{start: state.ReadTime(e.Value()), row: e.Value()}, true
 	}
@@ -123,7 +124,7 @@ func (h *History[K, V]) latest(e *state.Entry) (v version, found bool) {
 }
 
 // supersede ends the latest version of key, if one was found, at the start of next.
-func (h *History[K, V]) supersede(key []byte, latest version, found bool, next version) {
+func (h *History) supersede(key []byte, latest version, found bool, next version) {
 	if found && latest.start < next.start {
 		latest.end = next.start
 		h.put(key, latest)
@@ -138,7 +139,7 @@ func (h *History[K, V]) supersede(key []byte, latest version, found bool, next v
 }
 
 // insert adds a version that starts before the latest one, and cuts short the one that it falls in.
-func (h *History[K, V]) insert(key []byte, v version, latestStart int64) {
+func (h *History) insert(key []byte, v version, latestStart int64) {
 	other, found := versionAfter(h.store, key, v.start)
 	switch {
 	case !found:
@@ -155,7 +156,7 @@ func (h *History[K, V]) insert(key []byte, v version, latestStart int64) {
 	h.put(key, v)
 }
 
-func (h *History[K, V]) put(key []byte, v version) {
+func (h *History) put(key []byte, v version) {
 	h.keyBuf = appendVersionKey(h.keyBuf[:0], key, v.end)
 	h.valueBuf = v.appendValue(h.valueBuf[:0])
 	h.store.Put(h.keyBuf, h.valueBuf)
@@ -163,13 +164,13 @@ func (h *History[K, V]) put(key []byte, v version) {
 }
 
 // deletionKey returns a key that is valid until the next call, or the next put.
-func (h *History[K, V]) deletionKey(key []byte) []byte {
+func (h *History) deletionKey(key []byte) []byte {
 	h.keyBuf = append(append(h.keyBuf[:0], spaceDeletions), key...)
 	return h.keyBuf
 }
 
 // advance moves the start of the history as far as event time and the readers allow.
-func (h *History[K, V]) advance(now int64) {
+func (h *History) advance(now int64) {
 	for _, arrived := range h.readers {
 		now = min(now, arrived())
 	}
@@ -179,13 +180,13 @@ func (h *History[K, V]) advance(now int64) {
 	}
 }
 
-func (h *History[K, V]) setStart(ms int64) {
+func (h *History) setStart(ms int64) {
 	h.start = ms
 	h.store.Put(historyStartKey, state.AppendTime(nil, ms))
 }
 
 // expireSome deletes more versions than an update can add, so that expiry keeps up with a backlog.
-func (h *History[K, V]) expireSome() {
+func (h *History) expireSome() {
 	left := 8
 	h.timers.Take(h.start, func(ms int64, storeKey, _ []byte) bool {
 		h.remove(ms, storeKey)
@@ -195,7 +196,7 @@ func (h *History[K, V]) expireSome() {
 }
 
 // expire deletes the versions that no lookup can reach.
-func (h *History[K, V]) expire() {
+func (h *History) expire() {
 	h.advance(h.clock.Now())
 	began := time.Now()
 	h.timers.Take(h.start, func(ms int64, storeKey, _ []byte) bool {
@@ -205,7 +206,7 @@ func (h *History[K, V]) expire() {
 }
 
 // remove handles a timer. A key may have been deleted again since it was set.
-func (h *History[K, V]) remove(ms int64, storeKey []byte) {
+func (h *History) remove(ms int64, storeKey []byte) {
 	if storeKey[0] == spaceDeletions {
 		if deleted := h.store.Get(storeKey); deleted == nil || state.ReadTime(deleted) > ms {
 			return

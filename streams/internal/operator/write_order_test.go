@@ -98,15 +98,14 @@ func timerStep(t *task.Task, out map[string]string) func(update) {
 
 // versionStep reads the history of "a" at the record of "e".
 func versionStep(t *task.Task, out map[string]string) func(update) {
-	table := NewTable(t, TableConfig[string]{Store: "s", Value: text{}, EveryUpdate: true}, task.NewOutlet[Change[string, string]](t))
-	rows := NewKeyValues(table, text{}, 0)
-	rows.KeepHistory(50)
+	cfg := &KeyValuesConfig{Store: "s", EveryUpdate: true, Versioned: true, History: 50}
+	rows := NewKeyValues(t, cfg, text{}, text{}, task.NewOutlet[Change[string, string]](t))
 	return func(u update) {
 		if rows.Put(u.key, u.row()); u.key != "e" {
 			return
 		}
 		for ms := range u.ms {
-			row, _ := rows.History.at("a", ms)
+			row, _ := RowsOf(rows).At("a", ms)
 			out[fmt.Sprint(ms)] = row.Value
 		}
 	}

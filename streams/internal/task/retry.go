@@ -113,20 +113,25 @@ func (r *Retrier) wait(f Failure, delay time.Duration) {
 // Retryable returns fn with the retries of the running step, or fn itself if its policy has none.
 // A call is repeated only if it has neither emitted nor written to a store, and fn must have no other
 // effect on the task before it fails.
+//
+//go:noinline
 func Retryable[T any](t *Task, fn func(T)) func(T) {
 	r := t.Retrier()
 	if r == nil {
 		return fn
 	}
-	return func(v T) {
-		t.Check(r.loop(t.Current.Origin, func() (canRetry bool, err error) {
-			before := t.effects()
-			if err := t.catch(func() { fn(v) }); err != nil {
-				return t.effects() == before, err
-			}
-			return false, nil
-		}))
-	}
+	return func(v T) { t.retry(r, func() { fn(v) }) }
+}
+
+//go:noinline
+func (t *Task) retry(r *Retrier, fn func()) {
+	t.Check(r.loop(t.Current.Origin, func() (canRetry bool, err error) {
+		before := t.effects()
+		if err := t.catch(fn); err != nil {
+			return t.effects() == before, err
+		}
+		return false, nil
+	}))
 }
 
 // effects returns a number that grows whenever a step is called or a store is written.

@@ -78,7 +78,7 @@ type Task struct {
 	cfg    Config
 	ctx    context.Context
 	cancel context.CancelFunc
-	locals map[any]any
+	locals map[localKey]*any
 
 	inputs       []*Input
 	destinations []*Destination
@@ -115,7 +115,7 @@ type Task struct {
 
 // New opens the steps. The task's Context has the values of ctx and ends with it or with Close.
 func New(ctx context.Context, cfg Config) (*Task, error) {
-	t := &Task{cfg: cfg, locals: map[any]any{}, streamTime: cfg.StreamTime, now: cfg.Now, Current: noRecord}
+	t := &Task{cfg: cfg, locals: map[localKey]*any{}, streamTime: cfg.StreamTime, now: cfg.Now, Current: noRecord}
 	t.ctx, t.cancel = context.WithCancel(ctx)
 	t.routes = map[Route]*routed{}
 	t.sent = watermark.SentTopics{}
@@ -187,14 +187,26 @@ func (t *Task) bind(fn func()) func() {
 // Local returns the task's value for key, which create makes on first use. Steps use it while they
 // open, to find what they share.
 func Local[T any](t *Task, key any, create func() T) T {
-	type typed struct {
-		key any
-		_   *T
+	value := t.local(key, (*T)(nil))
+	if *value == nil {
+		*value = create()
 	}
-	value, ok := t.locals[typed{key: key}]
-	if !ok {
-		value = create()
-		t.locals[typed{key: key}] = value
+	return (*value).(T)
+}
+
+type localKey struct {
+	key any
+	typ any // a nil pointer to the type of the value
+}
+
+// local returns the place of a value of Local, which is nil at first.
+//
+//go:noinline
+func (t *Task) local(key, typ any) *any {
+	value := t.locals[localKey{key, typ}]
+	if value == nil {
+		value = new(any)
+		t.locals[localKey{key, typ}] = value
 	}
-	return value.(T)
+	return value
 }

@@ -77,7 +77,7 @@ func NewAggregator[K, W, A any](t *task.Task, cfg Config[K, W, A], out *task.Out
 	t.OnTick(func() { a.advance(a.clock.Now()) })
 	clock := task.ClockConfig{Store: a.store, Advance: a.advance, Next: a.nextClosing}
 	a.clock = operator.NewIdleClock(t, clock, cfg.Spec.Idle, cfg.Spec.timeToClose())
-	a.expiry = newExpiry(t, cfg.Spec, a.store, table.Release)
+	a.expiry = newExpiry(t, cfg.Spec, a.store, table.Held.Release)
 	return a
 }
 
@@ -181,7 +181,7 @@ func (a *Aggregator[K, W, A]) write(s *staged[A]) {
 	if a.cfg.Spec.OnClose {
 		a.store.Set(s.entry, s.stored)
 	} else {
-		a.table.WriteStored(s.entry, a.cfg.Join(a.update.Key, s.span), s.row, s.stored)
+		a.table.Write(s.entry, a.cfg.Join(a.update.Key, s.span), s.row, s.stored)
 	}
 	if isNew && a.cfg.Spec.Kind != Sessions {
 		a.unemitted.added(s.span.End)
@@ -224,7 +224,7 @@ func (a *Aggregator[K, W, A]) emitFinal(row Row) {
 	a.task.Current = task.Current{Origin: current.Origin, Key: row.Key, Value: row.Stored[state.TimeBytes:]}
 	a.task.Try(func() {
 		key := operator.Decode(a.task, a.cfg.Key, row.Key, "stored key")
-		a.table.Announce(operator.Change[W, A]{Key: a.cfg.Join(key, row.Span), New: a.table.Row(row.Stored)})
+		operator.Announce(a.table, operator.Change[W, A]{Key: a.cfg.Join(key, row.Span), New: a.table.Row(row.Stored)})
 	})
 	a.task.Current = current
 }

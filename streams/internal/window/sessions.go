@@ -105,7 +105,7 @@ func (a *Aggregator[K, W, A]) closeSession(ms int64, timer []byte) {
 		return
 	}
 
-	a.table.Release(e)
+	a.table.Held.Release(e)
 	a.store.Set(e, nil)
 	list := a.startsOf(key)
 	open := starts(list.Value())
