@@ -76,13 +76,18 @@ func (c *Configs) tryUpdate(ctx context.Context, decide func(*Snapshot) []Change
 		return err
 	}
 	// Only closing the client fails a record that it has sent.
-	closeClient := sync.OnceFunc(client.Close)
-	defer closeClient()
-	defer context.AfterFunc(ctx, func() {
-		kclient.Sleep(writing, commitGrace)
+	var closing sync.WaitGroup
+	defer closing.Wait()
+	defer giveUp()
+	closing.Go(func() {
+		select {
+		case <-writing.Done():
+		case <-ctx.Done():
+			kclient.Sleep(writing, commitGrace)
+		}
 		giveUp()
-		closeClient()
-	})()
+		client.Close()
+	})
 	if err := kclient.BeginFirstTransaction(ctx, client); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/client/kclient"
 	"github.com/moldau/moldau/internal/connect/clients"
 	"github.com/moldau/moldau/internal/connect/plugins"
@@ -42,7 +42,7 @@ type sink struct {
 	pace      atomic.Int64 // a Pacer's interval, or 0
 
 	// mu is held while records are processed, and by the consumer's callbacks.
-	mu      sync.Mutex
+	mu      chanlock.Mutex
 	joined  bool
 	session *session      // nil while the task has no partitions, and after the plugin has failed
 	polled  []*kgo.Record // of the Put in progress
@@ -281,7 +281,7 @@ func (s *sink) writeDeadLetters(letters ...*kgo.Record) error {
 }
 
 // reject implements SinkTask.Reject. It runs within Put, possibly on several goroutines of the plugin.
-func (s *sink) reject(mu *sync.Mutex, r *connect.Record, cause error) error {
+func (s *sink) reject(mu *chanlock.Mutex, r *connect.Record, cause error) error {
 	mu.Lock()
 	defer mu.Unlock()
 	i := slices.IndexFunc(s.polled, func(polled *kgo.Record) bool { return originOf(polled) == r.Origin })

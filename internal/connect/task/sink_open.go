@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/chanlock"
 	"github.com/moldau/moldau/internal/base/prose"
 	"github.com/moldau/moldau/internal/connect/plugins"
 	"github.com/moldau/moldau/internal/connect/store"
@@ -201,7 +202,7 @@ func (f partitionFacts) stored() int64 {
 
 // openPlugin makes session the task's, and adds the positions that its plugin has stored to facts.
 func (s *sink) openPlugin(patience context.Context, session *session, facts factsByPartition) error {
-	var rejecting sync.Mutex
+	var rejecting chanlock.Mutex
 	reject := func(_ context.Context, r *connect.Record, cause error) error { return s.reject(&rejecting, r, cause) }
 	err := s.retry(patience, "opening the sink", func() (err error) {
 		task := &connect.SinkTask{Task: s.view(), Partitions: slices.Clone(session.partitions), Topics: maps.Clone(session.topics), Reject: reject}
