@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/internal/filesink/layout"
 	"github.com/moldau/moldau/connect/internal/httpsink"
+	"github.com/moldau/moldau/internal/base/sockets"
 )
 
 const (
@@ -53,13 +54,13 @@ type cluster struct {
 
 // newCluster makes no request.
 func newCluster(c *connect.Connector) (_ *cluster, err error) {
-	cl, dialer := &cluster{setting: "store.url"}, &net.Dialer{Timeout: 10 * time.Second}
+	cl, dial := &cluster{setting: "store.url"}, sockets.DialWithin(10*time.Second)
 	if c.Config["store.url"] == "" && c.Config["hdfs.url"] != "" {
 		cl.setting = "hdfs.url"
 	}
 	cl.options = hdfs.ClientOptions{
 		UseDatanodeHostname: c.Config.Bool("dfs.client.use.datanode.hostname"), DataTransferProtection: c.Config["dfs.data.transfer.protection"],
-		NamenodeDialFunc: dialer.DialContext, DatanodeDialFunc: dialer.DialContext, NamenodeReadTimeout: timeout, NamenodeWriteTimeout: timeout,
+		NamenodeDialFunc: dial, DatanodeDialFunc: dial, NamenodeReadTimeout: timeout, NamenodeWriteTimeout: timeout,
 	}
 	if !cl.parseURL(c.Config[cl.setting]) {
 		return nil, httpsink.Invalid(cl.setting, "it must be hdfs://HOST:PORT, with the RPC address of a NameNode, or of several with commas between them")

@@ -154,7 +154,7 @@ func parseConfig(connector *connect.Connector) (*config, error) {
 func sourceSecurity(c *connect.Connector) ([]kgo.Opt, error) {
 	settings := clientsec.Select(c.Config.Under(sourcePrefix))
 	if settings[clientsec.Protocol] == "PLAINTEXT" {
-		return nil, nil
+		return new(clientsec.Security).Options(), nil
 	}
 	if err := clients.CheckFiles(sourcePrefix, settings, c.Config.Bool(clients.WorkerConfined), c.OpenFile); err != nil {
 		return nil, err
