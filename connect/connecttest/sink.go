@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/connect/kithook"
 	"github.com/moldau/moldau/internal/connect/plugins"
 )
 
@@ -66,7 +67,7 @@ func TestSink(t *testing.T, plugin connect.Plugin, setup func(t *testing.T) Sink
 		t.Fatal(err)
 	}
 	for _, s := range sinkScenarios {
-		t.Run(s.name, func(t *testing.T) {
+		kithook.Run(t, s.name, func(t *testing.T) {
 			system := setup(t)
 			if s.outage && system.Outage == nil || s.rejects && system.Invalid == nil {
 				t.Skip("the system has no function for this subtest")

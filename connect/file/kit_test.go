@@ -8,19 +8,23 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/connecttest"
+	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/connect/kithook"
 )
 
 func TestSourceContract(t *testing.T) {
 	t.Parallel()
+	kithook.Wrap(t, synctest.Test)
 	connecttest.TestSource(t, Source, func(t *testing.T) connecttest.SourceSystem {
-		t.Parallel()
 		f := newFixture(t)
 		return connecttest.SourceSystem{
 			Config: f.config,
 			Write: func(_ context.Context, item int) error {
+				time.Sleep(time.Millisecond) // so that rotated files differ in their modification times
 				if item == 12 || item == 24 {
 					if err := os.Rename(f.path("app.log"), f.path(fmt.Sprint("app.log-", item))); err != nil {
 						return err
@@ -29,7 +33,7 @@ func TestSourceContract(t *testing.T) {
 				file, err := os.OpenFile(f.path("app.log"), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 				if err == nil {
 					_, err = fmt.Fprintf(file, "ž%d\r\n", item)
-					err = errors.Join(err, file.Close())
+					err = errors.Join(err, file.Close(), os.Chtimes(file.Name(), time.Time{}, time.Now()))
 				}
 				return err
 			},
@@ -46,8 +50,8 @@ func TestSourceContract(t *testing.T) {
 
 func TestSinkContract(t *testing.T) {
 	t.Parallel()
+	kithook.Wrap(t, synctest.Test)
 	connecttest.TestSink(t, Sink, func(t *testing.T) connecttest.SinkSystem {
-		t.Parallel()
 		f := newFixture(t)
 		return connecttest.SinkSystem{
 			Config: f.config,

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // A fixture is a directory with app.log, and a source that reads it.
@@ -120,42 +122,46 @@ func TestLines(t *testing.T) {
 		"a\n" + long + "\nb\n":              {"a", long, "b"},
 	} {
 		t.Run("", func(t *testing.T) {
-			t.Parallel()
-			f := newFixture(t)
-			f.append("app.log", text)
-			f.expect(true, want...)
+			virtual.Parallel(t, func(t *testing.T) {
+				f := newFixture(t)
+				f.append("app.log", text)
+				f.expect(true, want...)
+			})
 		})
 	}
 }
 
 func TestSourceWaitsForTheFileAndForLineEndings(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	f.expect(false)
-	f.append("app.log", "a")
-	f.expect(false)
-	f.append("app.log", "b\r")
-	f.expect(false)
-	f.append("app.log", "\nc\n")
-	f.expect(false, "ab", "c")
-	if got := f.offsets[0]; got.Partition["filename"] != f.config["file"] || got.Offset["position"] != int64(6) {
-		t.Errorf("the offset is %v", got)
-	}
+	virtual.Parallel(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.expect(false)
+		f.append("app.log", "a")
+		f.expect(false)
+		f.append("app.log", "b\r")
+		f.expect(false)
+		f.append("app.log", "\nc\n")
+		f.expect(false, "ab", "c")
+		if got := f.offsets[0]; got.Partition["filename"] != f.config["file"] || got.Offset["position"] != int64(6) {
+			t.Errorf("the offset is %v", got)
+		}
+	})
 }
 
 func TestUnreadableText(t *testing.T) {
-	for text, want := range map[string]string{
-		"12345\n123456\n": "at byte 6: the line is longer than 5 bytes",
-		"12345\n123456":   "at byte 6: the line is longer than 5 bytes",
-		"\xff\xfea\x00":   "UTF-16",
-	} {
-		f := newFixture(t)
-		f.config["max.line.bytes"] = "5"
-		f.append("app.log", text)
-		if _, err := f.read(false); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v; want %q", text, err, want)
+	virtual.Parallel(t, func(t *testing.T) {
+		for text, want := range map[string]string{
+			"12345\n123456\n": "at byte 6: the line is longer than 5 bytes",
+			"12345\n123456":   "at byte 6: the line is longer than 5 bytes",
+			"\xff\xfea\x00":   "UTF-16",
+		} {
+			f := newFixture(t)
+			f.config["max.line.bytes"] = "5"
+			f.append("app.log", text)
+			if _, err := f.read(false); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%q: %v; want %q", text, err, want)
+			}
 		}
-	}
+	})
 }
 
 // Each case starts after "a" and "b" are read.
@@ -213,63 +219,68 @@ func TestRotation(t *testing.T) {
 	for name, c := range rotations {
 		for _, restart := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/restart=%v", name, restart), func(t *testing.T) {
-				t.Parallel()
-				f := newFixture(t)
-				f.append("app.log", "a\nb\n")
-				f.expect(restart, "a", "b")
-				c.rotate(f)
-				f.expect(restart, c.want...)
-				if warned := strings.Contains(f.log.String(), "ERROR"); warned != c.warns || strings.Contains(f.log.String(), "WARN") {
-					t.Errorf("warned = %v; the log:\n%s", warned, &f.log)
-				}
+				virtual.Parallel(t, func(t *testing.T) {
+					f := newFixture(t)
+					f.append("app.log", "a\nb\n")
+					f.expect(restart, "a", "b")
+					c.rotate(f)
+					f.expect(restart, c.want...)
+					if warned := strings.Contains(f.log.String(), "ERROR"); warned != c.warns || strings.Contains(f.log.String(), "WARN") {
+						t.Errorf("warned = %v; the log:\n%s", warned, &f.log)
+					}
+				})
 			})
 		}
 	}
 }
 
 func TestOldFileIsReadUntilItsWriterMoves(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	f.append("app.log", "a\n")
-	f.expect(false, "a")
-	f.rename("app.log", "app.log.1")
-	f.append("app.log", "")
-	f.expect(false)
-	f.append("app.log.1", "b\n")
-	f.append("app.log", "c\n")
-	f.expect(false, "b", "c")
+	virtual.Parallel(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.append("app.log", "a\n")
+		f.expect(false, "a")
+		f.rename("app.log", "app.log.1")
+		f.append("app.log", "")
+		f.expect(false)
+		f.append("app.log.1", "b\n")
+		f.append("app.log", "c\n")
+		f.expect(false, "b", "c")
+	})
 }
 
 func TestTruncationOfALongFileThatStartsAlike(t *testing.T) {
-	t.Parallel()
-	f, header := newFixture(t), strings.Repeat("h", 3*sampleBytes)
-	f.append("app.log", header+"\na\n")
-	f.expect(true, header, "a")
-	f.truncate()
-	f.append("app.log", header+"\nb\nc\n")
-	f.expect(true, header, "b", "c")
+	virtual.Parallel(t, func(t *testing.T) {
+		f, header := newFixture(t), strings.Repeat("h", 3*sampleBytes)
+		f.append("app.log", header+"\na\n")
+		f.expect(true, header, "a")
+		f.truncate()
+		f.append("app.log", header+"\nb\nc\n")
+		f.expect(true, header, "b", "c")
+	})
 }
 
 func TestOffsetWithoutFingerprint(t *testing.T) {
 	for position, want := range map[int64]string{0: "ab cd ef", 4: "cd ef", 3: "ab cd ef", 5: "cd ef", 10: "", 11: "ab cd ef"} {
 		t.Run(fmt.Sprint(position), func(t *testing.T) {
-			t.Parallel()
-			f := newFixture(t)
-			f.append("app.log", "ab\r\ncd\nef\n")
-			// The fingerprint is of another position, as after an edit.
-			f.store(map[string]any{"position": position, "fingerprint": "1:7:1:1"})
-			f.expect(false, strings.Fields(want)...)
+			virtual.Parallel(t, func(t *testing.T) {
+				f := newFixture(t)
+				f.append("app.log", "ab\r\ncd\nef\n")
+				// The fingerprint is of another position, as after an edit.
+				f.store(map[string]any{"position": position, "fingerprint": "1:7:1:1"})
+				f.expect(false, strings.Fields(want)...)
+			})
 		})
 	}
 }
 
 func TestStoredFingerprintKeepsItsMeaning(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	f.append("app.log.1", "123456789\n")
-	f.append("app.log", "new\n")
-	f.store(map[string]any{"position": int64(9), "fingerprint": "1:9:0:cbf43926cbf43926"}) // CRC-32's check value
-	f.expect(false, "", "new")
+	virtual.Parallel(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.append("app.log.1", "123456789\n")
+		f.append("app.log", "new\n")
+		f.store(map[string]any{"position": int64(9), "fingerprint": "1:9:0:cbf43926cbf43926"}) // CRC-32's check value
+		f.expect(false, "", "new")
+	})
 }
 
 func TestValidateOffset(t *testing.T) {
@@ -316,20 +327,22 @@ func TestValidate(t *testing.T) {
 }
 
 func TestStreamPassesFromTaskToTask(t *testing.T) {
-	input := newStream(iotest.OneByteReader(strings.NewReader("\xef\xbb\xbfa\r\nb\nc")))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var got []string
-	for len(got) < 3 && ctx.Err() == nil {
-		batch, err := (&streamSource{splitter{batchSize: 1, maxLine: 9}, input}).Poll(ctx)
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		input := newStream(iotest.OneByteReader(strings.NewReader("\xef\xbb\xbfa\r\nb\nc")))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var got []string
+		for len(got) < 3 && ctx.Err() == nil {
+			batch, err := (&streamSource{splitter{batchSize: 1, maxLine: 9}, input}).Poll(ctx)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, r := range batch.Records {
+				got = append(got, r.Value.String())
+			}
 		}
-		for _, r := range batch.Records {
-			got = append(got, r.Value.String())
+		if !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("read %q", got)
 		}
-	}
-	if !slices.Equal(got, []string{"a", "b", "c"}) {
-		t.Errorf("read %q", got)
-	}
+	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/connect/iceberg/laketest"
 	"github.com/moldau/moldau/internal/connect/iceberg/table"
 )
 
@@ -27,9 +28,9 @@ func (c distantCatalog) Load(ctx context.Context, name table.Name) (*table.Table
 
 func TestASlowTaskDoesNotStarve(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &bench{lake: newLake(t), partitions: make([][]connect.Record, 2), now: time.Now()}
+		b := &bench{Lake: laketest.New(t), settings: []string{laketest.Snappy}, partitions: make([][]connect.Record, 2), now: time.Now()}
 		fast, slow := b.open(0), b.open(1)
-		slow.catalog = distantCatalog{Catalog: b.catalog}
+		slow.catalog = distantCatalog{Catalog: b.Catalog}
 		b.send("fast")
 		fast.catchUp()
 		b.produce(1, "slow", object{"v": "slow"})
@@ -42,7 +43,7 @@ func TestASlowTaskDoesNotStarve(t *testing.T) {
 			b.send("fast")
 			fast.catchUp()
 		}
-		b.must(<-result)
-		b.has("v", append(slices.Repeat([]string{"fast"}, len(b.partitions[0])), "slow")...)
+		b.Must(<-result)
+		b.Has("v", append(slices.Repeat([]string{"fast"}, len(b.partitions[0])), "slow")...)
 	})
 }

@@ -120,7 +120,7 @@ func (m *model) step() {
 func (m *model) settle(i int, err error) {
 	outdated := errors.Is(err, task.ErrOutdated)
 	if !outdated && !connect.IsRetriable(err) {
-		m.must(err)
+		m.Must(err)
 	}
 	if outdated || m.IntN(15) == 0 {
 		m.runners[i].stop()
@@ -150,23 +150,23 @@ func (m *model) fault(running int) func(commit func() error) error {
 
 func (m *model) land(commit func() error) {
 	if err := commit(); !errors.Is(err, table.ErrConflict) {
-		m.must(err)
+		m.Must(err)
 	}
 }
 
 func (m *model) interfere() {
-	switch t, dice := m.load(), m.IntN(3); {
+	switch t, dice := m.Load(), m.IntN(3); {
 	case len(m.late) > 0:
 		m.land(m.late[0])
 		m.late = m.late[1:]
 	case t == nil || t.Head(table.Main) == nil:
 	case dice == 0:
-		m.compact()
+		m.Compact()
 	case dice == 1 && m.expires:
-		m.expire()
+		m.Expire()
 	default:
 		_, err := upkeep.Run(m.Context(), t, upkeep.Options{Merge: true})
-		m.must(err)
+		m.Must(err)
 	}
 }
 
@@ -177,6 +177,6 @@ func (m *model) check() {
 		want = append(want, fmt.Sprint(id, ",", row["v"], ",", row["big"]))
 	}
 	slices.Sort(want)
-	m.has("id,v,big", want...)
+	m.Has("id,v,big", want...)
 	m.hasRejected()
 }

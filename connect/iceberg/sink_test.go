@@ -10,8 +10,11 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/connecttest"
+	"github.com/moldau/moldau/internal/base/synctest"
 	"github.com/moldau/moldau/internal/connect/iceberg/columns"
+	"github.com/moldau/moldau/internal/connect/iceberg/laketest"
 	"github.com/moldau/moldau/internal/connect/iceberg/table"
+	"github.com/moldau/moldau/internal/connect/kithook"
 	"github.com/moldau/moldau/internal/connect/task"
 	"github.com/moldau/moldau/test/harness/wait"
 )
@@ -22,20 +25,21 @@ func TestKit(t *testing.T) {
 	for _, upserts := range []string{"false", "true"} {
 		t.Run("upserts="+upserts, func(t *testing.T) {
 			t.Parallel()
+			kithook.Wrap(t, synctest.Test)
 			connecttest.TestSink(t, Sink, func(t *testing.T) connecttest.SinkSystem {
-				l := newLake(t)
+				l := laketest.New(t)
 				record := func(item int, n any) connect.Record {
 					return connect.Record{Key: connect.Data{Value: int64(item)}, Value: connect.Data{Value: object{"n": n}}}
 				}
 				return connecttest.SinkSystem{
-					Config:      l.config(upsertSetting+"="+upserts, columns.TypesSetting+"=n:long"),
+					Config:      l.Config(laketest.Snappy, upsertSetting+"="+upserts, columns.TypesSetting+"=n:long"),
 					ExactlyOnce: true,
 					Record:      func(item int) connect.Record { return record(item, int64(item)) },
 					Invalid:     func(item int) connect.Record { return record(item, "many") },
 					Read: func(context.Context) (items []int, _ error) {
-						for _, row := range l.rows("n") {
+						for _, row := range l.Rows("n") {
 							item, err := strconv.Atoi(row)
-							l.must(err)
+							l.Must(err)
 							items = append(items, item)
 						}
 						return items, nil
@@ -72,12 +76,12 @@ func TestZombieAndSuccessorWriteEachRecordOnce(t *testing.T) {
 				winner, loser = loser, winner
 			}
 			b.around = func(commit func() error) error {
-				b.must(winner.commit())
+				b.Must(winner.commit())
 				return commit()
 			}
 			b.restarts(loser.commit())
 			b.open(0).catchUp()
-			b.has("v", "a", "b", "c")
+			b.Has("v", "a", "b", "c")
 		})
 	}
 }
@@ -97,10 +101,10 @@ func TestCommitThatTimesOutCountsOnce(t *testing.T) {
 			}
 			switch lands {
 			case "before the retry":
-				b.must(late())
+				b.Must(late())
 			case "during the retry":
 				b.around = func(commit func() error) error {
-					b.must(late())
+					b.Must(late())
 					return commit()
 				}
 			}
@@ -109,7 +113,7 @@ func TestCommitThatTimesOutCountsOnce(t *testing.T) {
 			if lands == "after the retry" && late() == nil {
 				t.Error("both attempts have landed")
 			}
-			b.has("v", "a", "b", "c")
+			b.Has("v", "a", "b", "c")
 		})
 	}
 }
@@ -117,35 +121,35 @@ func TestCommitThatTimesOutCountsOnce(t *testing.T) {
 func TestChangeOfOffsetsFencesAZombie(t *testing.T) {
 	b, zombie := started(t)
 	b.send("b")
-	b.must(b.alter(map[connect.TopicPartition]int64{in(0): 1}))
+	b.Must(b.alter(map[connect.TopicPartition]int64{in(0): 1}))
 	b.restarts(zombie.read().commit())
 }
 
 func TestRecordsAreRepeatedOnlyOnPurpose(t *testing.T) {
 	b, _ := started(t)
-	b.fails(b.alter(nil), "would get them twice")
-	b.fails(b.alter(map[connect.TopicPartition]int64{in(0): none}), "would get them twice")
-	b.must(b.alter(map[connect.TopicPartition]int64{in(0): 0}))
+	b.Fails(b.alter(nil), "would get them twice")
+	b.Fails(b.alter(map[connect.TopicPartition]int64{in(0): none}), "would get them twice")
+	b.Must(b.alter(map[connect.TopicPartition]int64{in(0): 0}))
 	b.open(0).catchUp()
 	b.logged("offsets 0 to 0 are appended a second time")
-	b.has("v", "a", "a")
+	b.Has("v", "a", "a")
 }
 
 func TestResetFillsATableThatWasEmptied(t *testing.T) {
 	b, _ := started(t)
-	b.write(b.load(), nil, b.files(b.load())...)
-	b.must(b.alter(nil))
+	b.Write(b.Load(), nil, b.Files(b.Load())...)
+	b.Must(b.alter(nil))
 	b.open(0).catchUp()
-	b.has("v", "a")
+	b.Has("v", "a")
 }
 
 // upkeeps are what other engines do to a table without changing its rows.
-var upkeeps = map[string][]func(lake){
+var upkeeps = map[string][]func(laketest.Lake){
 	"nothing":               nil,
-	"a commit":              {lake.touch},
-	"expiry":                {lake.expire},
-	"a commit and expiry":   {lake.touch, lake.expire},
-	"compaction and expiry": {lake.compact, lake.touch, lake.expire},
+	"a commit":              {laketest.Lake.Touch},
+	"expiry":                {laketest.Lake.Expire},
+	"a commit and expiry":   {laketest.Lake.Touch, laketest.Lake.Expire},
+	"compaction and expiry": {laketest.Lake.Compact, laketest.Lake.Touch, laketest.Lake.Expire},
 }
 
 func TestRollbackStopsTheSinkUntilAReset(t *testing.T) {
@@ -153,19 +157,19 @@ func TestRollbackStopsTheSinkUntilAReset(t *testing.T) {
 		for _, mode := range []string{upsertSetting + "=false", upserting} {
 			t.Run("then "+name, func(t *testing.T) {
 				b, r := started(t, mode)
-				early := b.head()
+				early := b.Head()
 				b.send("b")
 				r.catchUp()
-				b.rollBack(early)
+				b.RollBack(early)
 				for _, step := range steps {
-					step(b.lake)
+					step(b.Lake)
 				}
 				b.send("c")
-				b.fails(r.read().commit(), "rolled back")
+				b.Fails(r.read().commit(), "rolled back")
 				b.refuses(" again, run: moldau connect stop c && moldau connect offsets c --reset")
-				b.must(b.alter(nil))
+				b.Must(b.alter(nil))
 				b.open(0).catchUp()
-				b.has("v", "a", "b", "c")
+				b.Has("v", "a", "b", "c")
 			})
 		}
 	}
@@ -177,12 +181,12 @@ func TestUpkeepByOthersIsNoRollback(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				b, _ := started(t, metadataSetting+"="+metadata)
 				for _, step := range steps {
-					step(b.lake)
+					step(b.Lake)
 				}
 				b.open(0).catchUp()
 				b.send("b")
 				b.open(0).catchUp()
-				b.has("v", "a", "b")
+				b.Has("v", "a", "b")
 				if strings.Contains(b.log.String(), "level=ERROR") {
 					t.Errorf("there is a notice:\n%s", b.log.String())
 				}
@@ -192,13 +196,13 @@ func TestUpkeepByOthersIsNoRollback(t *testing.T) {
 }
 
 func TestDeletionAndExpiryByOthers(t *testing.T) {
-	deleted := func(t *testing.T, row int, later []func(lake), settings ...string) *bench {
+	deleted := func(t *testing.T, row int, later []func(laketest.Lake), settings ...string) *bench {
 		b := newBench(t, 1, settings...)
 		b.send("a", "b")
 		b.open(0).catchUp()
-		b.write(b.load(), slices.Delete(b.scan(b.load()), row, row+1), b.files(b.load())...)
+		b.Write(b.Load(), slices.Delete(b.Scan(b.Load()), row, row+1), b.Files(b.Load())...)
 		for _, step := range later {
-			step(b.lake)
+			step(b.Lake)
 		}
 		b.send("c")
 		return b
@@ -207,20 +211,20 @@ func TestDeletionAndExpiryByOthers(t *testing.T) {
 		t.Run("the deletion's snapshot is left", func(t *testing.T) {
 			b := deleted(t, 1, upkeeps["expiry"], mode)
 			b.open(0).catchUp()
-			b.has("v", "a", "c")
+			b.Has("v", "a", "c")
 		})
 	}
 	t.Run("the last row is left", func(t *testing.T) {
 		b := deleted(t, 0, upkeeps["a commit and expiry"])
 		b.open(0).catchUp()
-		b.has("v", "b", "c")
+		b.Has("v", "b", "c")
 	})
 	t.Run("neither is left", func(t *testing.T) {
 		b := deleted(t, 1, upkeeps["a commit and expiry"])
 		b.refuses("deleted on purpose, run: moldau connect stop c && moldau connect offsets c --set in:0=2")
-		b.must(b.alter(map[connect.TopicPartition]int64{in(0): 2}))
+		b.Must(b.alter(map[connect.TopicPartition]int64{in(0): 2}))
 		b.open(0).catchUp()
-		b.has("v", "a", "c")
+		b.Has("v", "a", "c")
 	})
 	t.Run("rows have no offsets", func(t *testing.T) {
 		b := deleted(t, 1, upkeeps["a commit and expiry"], metadataSetting+"=false")
@@ -231,22 +235,22 @@ func TestDeletionAndExpiryByOthers(t *testing.T) {
 
 func TestRollbackCanBeUndone(t *testing.T) {
 	b, r := started(t)
-	early := b.head()
+	early := b.Head()
 	b.send("b")
 	r.catchUp()
-	late := b.head()
-	b.rollBack(early)
-	b.fails(r.commit(), "rolled back")
-	b.rollBack(late)
+	late := b.Head()
+	b.RollBack(early)
+	b.Fails(r.commit(), "rolled back")
+	b.RollBack(late)
 	b.open(0).catchUp()
-	b.has("v", "a", "b")
+	b.Has("v", "a", "b")
 }
 
 func TestDamagedPositionsAreTakenFromTheSnapshot(t *testing.T) {
 	b, _ := started(t)
 	set := func(text string) {
-		_, err := b.load().Commit(t.Context(), table.Change{Properties: map[string]string{ledgerKey: text}})
-		b.must(err)
+		_, err := b.Load().Commit(t.Context(), table.Change{Properties: map[string]string{ledgerKey: text}})
+		b.Must(err)
 	}
 	set(`{"version":2,"topics":[]}`)
 	b.refuses("upgrade the worker")
@@ -254,7 +258,7 @@ func TestDamagedPositionsAreTakenFromTheSnapshot(t *testing.T) {
 	b.refuses("remove the property")
 	set("")
 	b.open(0).catchUp()
-	b.has("v", "a")
+	b.Has("v", "a")
 }
 
 func FuzzLedger(f *testing.F) {
@@ -275,13 +279,13 @@ func FuzzLedger(f *testing.F) {
 
 func TestBranchInheritsPositionsWithItsRows(t *testing.T) {
 	b, _ := started(t)
-	b.update(table.SetRef("audit", table.Ref{Type: "branch", SnapshotID: b.head()}))
+	b.Update(table.SetRef("audit", table.Ref{Type: "branch", SnapshotID: b.Head()}))
 	b.settings = []string{defaultPrefix + branchOption + "=audit"}
 	b.send("b")
 	b.open(0).catchUp()
-	b.has("v", "a")
-	b.branch = "audit"
-	b.has("v", "a", "b")
+	b.Has("v", "a")
+	b.Branch = "audit"
+	b.Has("v", "a", "b")
 }
 
 func TestTasksShareANewTableAndItsColumns(t *testing.T) {
@@ -294,8 +298,8 @@ func TestTasksShareANewTableAndItsColumns(t *testing.T) {
 	b.produce(0, nil, object{"y": "3", "z": "4"})
 	first.catchUp()
 	second.catchUp()
-	b.has("x,y,z", "1,<nil>,<nil>", "<nil>,2,<nil>", "<nil>,3,4")
-	topics, err := table.ParseTopics(b.load().Properties[table.TopicsProperty])
+	b.Has("x,y,z", "1,<nil>,<nil>", "<nil>,2,<nil>", "<nil>,3,4")
+	topics, err := table.ParseTopics(b.Load().Properties[table.TopicsProperty])
 	if err != nil || !slices.Equal(topics, []table.Topic{{Name: "in", ID: "first"}}) {
 		t.Errorf("got topics %v, %v", topics, err)
 	}
@@ -314,7 +318,7 @@ func TestRaceLosesNoTopicThatHasAddedColumns(t *testing.T) {
 		return commit()
 	}
 	first.catchUp()
-	if topics, err := table.ParseTopics(b.load().Properties[table.TopicsProperty]); len(topics) != 3 {
+	if topics, err := table.ParseTopics(b.Load().Properties[table.TopicsProperty]); len(topics) != 3 {
 		t.Errorf("got topics %v, %v", topics, err)
 	}
 }
@@ -331,8 +335,8 @@ func TestRoutingByPattern(t *testing.T) {
 	b.send("a", "b", "c", "ab")
 	b.produce(0, nil, object{"w": "a"})
 	b.open(0).catchUp()
-	b.has("v", "a", "b")
-	b.at("u").has("v", "b", "c")
+	b.Has("v", "a", "b")
+	b.At("u").Has("v", "b", "c")
 	b.hasRejected("null or missing")
 	b.logged("reason=unrouted")
 }
@@ -348,45 +352,51 @@ func TestRoutingByName(t *testing.T) {
 	b.open(0).catchUp()
 	b.hasRejected("names no table", "../x")
 	b.open(0).catchUp()
-	b.has("v", "db.t")
-	b.at("u").has("v", "DB.U", "db.u")
+	b.Has("v", "db.t")
+	b.At("u").Has("v", "DB.U", "db.u")
 }
 
 func TestOneTaskKeepsTheTableSmall(t *testing.T) {
-	b := newBench(t, 2, upkeepSetting+"=true", upkeepEverySetting+"=20")
-	runners := []*runner{b.open(0), b.open(1)}
-	const commits = 24
-	for i := range commits {
-		b.produce(i%2, nil, object{"v": "a"})
-		runners[i%2].read()
-		wait.UntilState(t, "a commit", func() (bool, any) {
-			err := runners[i%2].commit()
-			return err == nil, err
+	synctest.Test(t, func(t *testing.T) {
+		b := serialBench(t, 2, laketest.Snappy, upkeepSetting+"=true", upkeepEverySetting+"=20")
+		runners := []*runner{b.open(0), b.open(1)}
+		const commits = 24
+		for i := range commits {
+			b.produce(i%2, nil, object{"v": "a"})
+			runners[i%2].read()
+			wait.UntilState(t, "a commit", func() (bool, any) {
+				err := runners[i%2].commit()
+				return err == nil, err
+			})
+		}
+		wait.UntilState(t, "merged files", func() (bool, any) {
+			files := len(b.Files(b.Load()))
+			return files < commits*2/3, files
 		})
-	}
-	wait.UntilState(t, "merged files", func() (bool, any) {
-		files := len(b.files(b.load()))
-		return files < commits*2/3, files
+		b.Has("v", slices.Repeat([]string{"a"}, commits)...)
+		for range runners[1].janitor.tables.Range {
+			t.Error("the second task does upkeep too")
+		}
 	})
-	b.has("v", slices.Repeat([]string{"a"}, commits)...)
-	for range runners[1].janitor.tables.Range {
-		t.Error("the second task does upkeep too")
-	}
 }
 
 func TestFailingUpkeepIsShownAndStopsNothing(t *testing.T) {
-	b, r := started(t, upkeepSetting+"=true", upkeepEverySetting+"=20", createPrefix+"history.expire.max-snapshot-age-ms=soon")
-	wait.UntilState(t, "a notice", func() (bool, any) {
-		return strings.Contains(b.log.String(), `level=ERROR msg="upkeep keeps failing`), b.log.String()
+	synctest.Test(t, func(t *testing.T) {
+		b := serialBench(t, 1, laketest.Snappy, upkeepSetting+"=true", upkeepEverySetting+"=20", createPrefix+"history.expire.max-snapshot-age-ms=soon")
+		b.send("a")
+		r := b.open(0).catchUp()
+		wait.UntilState(t, "a notice", func() (bool, any) {
+			return strings.Contains(b.log.String(), `level=ERROR msg="upkeep keeps failing`), b.log.String()
+		})
+		b.send("b")
+		r.catchUp()
+		b.Has("v", "a", "b")
 	})
-	b.send("b")
-	r.catchUp()
-	b.has("v", "a", "b")
 }
 
 func TestValidation(t *testing.T) {
 	b, _ := started(t)
-	b.must(validate(t.Context(), b.connector("iceberg.control.topic=control", "iceberg.catalog.s3.endpiont=x", defaultPrefix+idOption+"=v")))
+	b.Must(validate(t.Context(), b.connector("iceberg.control.topic=control", "iceberg.catalog.s3.endpiont=x", defaultPrefix+idOption+"=v")))
 	b.logged("s3.endpiont has no effect")
 	b.logged("a row for every record")
 	for settings, want := range map[string]string{
@@ -406,6 +416,6 @@ func TestValidation(t *testing.T) {
 		upserting: "its rows were appended",
 		upserting + " iceberg.table.db.t.id-columns=id": `no column "id"`,
 	} {
-		b.fails(validate(t.Context(), b.connector(strings.Fields(settings)...)), want)
+		b.Fails(validate(t.Context(), b.connector(strings.Fields(settings)...)), want)
 	}
 }

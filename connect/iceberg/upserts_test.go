@@ -42,7 +42,7 @@ func TestCompactedTopicBecomesItsLatestRows(t *testing.T) {
 	b.produce(0, nil, object{"v": "no key"})
 	b.produce(0, nil, nil)
 	b.open(0).catchUp()
-	b.has("v", "a2", "c2")
+	b.Has("v", "a2", "c2")
 	b.hasRejected("key is null", "key is null", "key is null")
 }
 
@@ -54,7 +54,7 @@ func TestTombstoneWhoseKeyIsNotTheIDIsRejected(t *testing.T) {
 	b.open(0).catchUp()
 	b.produce(0, "x", nil)
 	b.open(0).catchUp()
-	b.has("id", "w", "y")
+	b.Has("id", "w", "y")
 	b.hasRejected("are not the values of the id-columns", "are not the values of the id-columns")
 }
 
@@ -94,7 +94,7 @@ func TestFieldThatNamesTheOperation(t *testing.T) {
 		b.produce(0, nil, object{"id": change[1:], "cdc": object{"op": change[:1]}})
 	}
 	b.open(0).catchUp()
-	b.has("id,cdc", "a,[U]")
+	b.Has("id,cdc", "a,[U]")
 	b.hasRejected("not I, U or D")
 }
 
@@ -109,7 +109,7 @@ func TestEventsWithoutAKeyChangeTheirID(t *testing.T) {
 	b.produce(0, nil, nil)
 	b.event(0, "m", nil, nil, nil)
 	b.open(0).catchUp()
-	b.has("id", "c")
+	b.Has("id", "c")
 	b.hasRejected()
 }
 
@@ -123,7 +123,7 @@ func TestUnchangedValues(t *testing.T) {
 	b.event(0, "u", "c", nil, object{"v": "4", "big": placeholder})
 	b.event(0, "c", "d", nil, object{"v": "5", "big": "D", "n": nil}, unknown)
 	b.open(0).catchUp()
-	b.has("v,big,n", "2,"+placeholder+",8", "3,A,7", "5,D,<nil>")
+	b.Has("v,big,n", "2,"+placeholder+",8", "3,A,7", "5,D,<nil>")
 	b.hasRejected("REPLICA IDENTITY FULL")
 }
 
@@ -137,7 +137,7 @@ func TestIDOutsideTheKeyNeedsTheOldRow(t *testing.T) {
 	b.event(0, "d", "1", object{"id": "1", "v": ""}, nil)
 	b.event(0, "d", "1", object{"id": "1", "v": nil}, nil)
 	b.open(0).catchUp()
-	b.has("v", "b")
+	b.Has("v", "b")
 	b.hasRejected("REPLICA IDENTITY FULL", "REPLICA IDENTITY FULL", "the key to delete")
 }
 
@@ -150,10 +150,10 @@ func TestNoValueIsKeptAcrossADeadLetter(t *testing.T) {
 	update(int64(1), "old")
 	update("many", "new")
 	update(int64(2), placeholder)
-	b.has("n,big", "1,old")
+	b.Has("n,big", "1,old")
 	update(int64(3), "newer")
 	update(int64(4), placeholder)
-	b.has("n,big", "4,newer")
+	b.Has("n,big", "4,newer")
 	b.hasRejected(`"n"`, "an earlier record of that key was left out")
 }
 
@@ -168,7 +168,7 @@ func TestTruncationBeforeTheTableExistsIsHeld(t *testing.T) {
 	}
 	b.open(1).catchUp()
 	r.catchUp()
-	b.has("v", "b")
+	b.Has("v", "b")
 }
 
 func TestTruncationFromMySQLIsOrderedWithoutAnLSN(t *testing.T) {
@@ -185,7 +185,7 @@ func TestTruncationFromMySQLIsOrderedWithoutAnLSN(t *testing.T) {
 	for _, partition := range []int{1, 0, 2} {
 		b.open(partition).catchUp()
 	}
-	b.has("id", "a", "b")
+	b.Has("id", "a", "b")
 }
 
 func TestTruncationThatCannotBeOrderedStops(t *testing.T) {
@@ -193,7 +193,7 @@ func TestTruncationThatCannotBeOrderedStops(t *testing.T) {
 	b.event(1, "c", "a", nil, object{"id": "a"})
 	r := b.open(0, 1).catchUp()
 	b.event(0, "t", nil, nil, nil)
-	b.fails(r.read().commit(), "cannot be ordered around a truncation")
+	b.Fails(r.read().commit(), "cannot be ordered around a truncation")
 }
 
 func TestOlderRecordOfAnotherPartitionChangesNothing(t *testing.T) {
@@ -202,39 +202,39 @@ func TestOlderRecordOfAnotherPartitionChangesNothing(t *testing.T) {
 	b.produce(1, "a", object{"v": "a2"})
 	b.produce(1, "b", nil)
 	b.open(1).catchUp()
-	b.compact()
+	b.Compact()
 	b.open(0).catchUp()
-	b.has("v", "a2")
+	b.Has("v", "a2")
 	b.logged("several partitions")
 }
 
 func TestRowsOfOtherWritersAreReplaced(t *testing.T) {
 	b, r := started(t, upserting)
-	rows := b.scan(b.load())
+	rows := b.Scan(b.Load())
 	b.produce(0, "a", object{"v": "a2"})
 	b.around = func(commit func() error) error {
-		b.write(b.load(), append(rows, rows...))
+		b.Write(b.Load(), append(rows, rows...))
 		return commit()
 	}
 	r.catchUp()
-	b.has("v", "a2")
+	b.Has("v", "a2")
 }
 
 func TestRowThatAnotherWriterBringsBackIsReplaced(t *testing.T) {
 	b, r := started(t, upserting)
-	loaded := b.load()
-	positions := map[string][]int64{b.files(loaded)[0].FilePath(): {0}}
+	loaded := b.Load()
+	positions := map[string][]int64{b.Files(loaded)[0].FilePath(): {0}}
 	deletes, err := datafile.WriteDeletes(t.Context(), loaded.Spec(), nil, positions, datafile.Options{}, loaded.Upload)
-	b.must(err)
+	b.Must(err)
 	_, err = loaded.Commit(t.Context(), table.Change{Added: []ice.DataFile{deletes}})
-	b.must(err)
+	b.Must(err)
 	b.send("b")
 	r.catchUp()
-	b.has("v", "b")
-	b.write(b.load(), nil, table.LiveFile{DataFile: deletes})
+	b.Has("v", "b")
+	b.Write(b.Load(), nil, table.LiveFile{DataFile: deletes})
 	b.produce(0, "a", object{"v": "a2"})
 	r.catchUp()
-	b.has("v", "a2", "b")
+	b.Has("v", "a2", "b")
 }
 
 func TestTableKeepsItsWayOfWriting(t *testing.T) {
@@ -256,12 +256,12 @@ func TestMoreKeysThanMemoryHolds(t *testing.T) {
 		b.produce(0, strconv.Itoa(i), value)
 	}
 	r := b.open(0).read()
-	if b.load().Head(table.Main) == nil {
+	if b.Load().Head(table.Main) == nil {
 		t.Error("a large batch was not committed early")
 	}
 	for i := range keys - 1 {
 		b.produce(0, strconv.Itoa(i), nil)
 	}
 	r.catchUp()
-	b.has("_kafka_offset", strconv.Itoa(keys-1))
+	b.Has("_kafka_offset", strconv.Itoa(keys-1))
 }

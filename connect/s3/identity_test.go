@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/connect/clients"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // giveWorkerKeys gives the worker static keys, and points every later source of credentials at mock.
@@ -23,26 +24,28 @@ func giveWorkerKeys(t *testing.T, mock string) {
 }
 
 func TestWorkersIdentityGoesOnlyWhereTheWorkerSays(t *testing.T) {
-	for _, namedIn := range []string{"", clients.WorkerAWSURLs, "AWS_ENDPOINT_URL"} {
-		var signed atomic.Bool
-		c := connector(t, func(w http.ResponseWriter, r *http.Request) {
-			if r.Header.Get("Authorization")+r.Header.Get("X-Amz-Security-Token") != "" {
-				signed.Store(true)
+	virtual.Test(t, func(t *testing.T) {
+		for _, namedIn := range []string{"", clients.WorkerAWSURLs, "AWS_ENDPOINT_URL"} {
+			var signed atomic.Bool
+			c := connector(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.Header.Get("Authorization")+r.Header.Get("X-Amz-Security-Token") != "" {
+					signed.Store(true)
+				}
+				refuse(403, "AccessDenied")(w, r)
+			}, keySetting+"=", secretSetting+"=")
+			giveWorkerKeys(t, c.Config[urlSetting])
+			switch namedIn {
+			case clients.WorkerAWSURLs:
+				c.Config[namedIn] = "https://other.invalid," + c.Config[urlSetting] + "/"
+			case "AWS_ENDPOINT_URL":
+				t.Setenv(namedIn, c.Config[urlSetting])
 			}
-			refuse(403, "AccessDenied")(w, r)
-		}, keySetting+"=", secretSetting+"=")
-		giveWorkerKeys(t, c.Config[urlSetting])
-		switch namedIn {
-		case clients.WorkerAWSURLs:
-			c.Config[namedIn] = "https://other.invalid," + c.Config[urlSetting] + "/"
-		case "AWS_ENDPOINT_URL":
-			t.Setenv(namedIn, c.Config[urlSetting])
+			err := Sink.Validate(t.Context(), c)
+			if want := namedIn != ""; err == nil || signed.Load() != want || strings.Contains(err.Error(), clients.AWSURLsSetting) == want {
+				t.Errorf("named in %q: signed is %v: %v", namedIn, signed.Load(), err)
+			}
 		}
-		err := Sink.Validate(t.Context(), c)
-		if want := namedIn != ""; err == nil || signed.Load() != want || strings.Contains(err.Error(), clients.AWSURLsSetting) == want {
-			t.Errorf("named in %q: signed is %v: %v", namedIn, signed.Load(), err)
-		}
-	}
+	})
 }
 
 func TestOnlyS3CountsAsAWS(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/connecttest"
+	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/connect/kithook"
 )
 
 type fakeObjects struct {
@@ -71,6 +73,7 @@ func TestSourceKit(t *testing.T) {
 			plugin := Source
 			plugin.Validate = nil
 			plugin.NewSource = func(_ context.Context, task *connect.SourceTask) (connect.Source, error) { return f.open(task) }
+			kithook.Wrap(t, synctest.Test)
 			connecttest.TestSource(t, plugin, func(*testing.T) connecttest.SourceSystem {
 				f = &fakeObjects{content: map[string]string{"topics/t/b/t+0+0.json": "0\n1\n2\n3\n4\n", "topics/t/a/t+0+5.json": "5\n6\n"}}
 				return connecttest.SourceSystem{

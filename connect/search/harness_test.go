@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/connect"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 // fake is a server with the bulk API. test/connect/search checks the sink against a real one.
@@ -36,8 +37,7 @@ type fake struct {
 
 func newFake(t *testing.T) *fake {
 	f := &fake{docs: map[target]string{}, versions: map[target]int64{}, reason: "because", meta: "{}"}
-	f.Server = httptest.NewServer(f)
-	t.Cleanup(f.Close)
+	f.Server = virtual.Server(t, f)
 	return f
 }
 

@@ -8,11 +8,13 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/connecttest"
+	"github.com/moldau/moldau/internal/connect/kithook"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 func TestKit(t *testing.T) {
+	kithook.Wrap(t, virtual.Parallel)
 	connecttest.TestSink(t, Sink, func(t *testing.T) connecttest.SinkSystem {
-		t.Parallel()
 		f := newFake(t)
 		f.onItem = func(_, doc string) (int, string) {
 			switch {

@@ -12,11 +12,13 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/connecttest"
+	"github.com/moldau/moldau/internal/connect/kithook"
+	"github.com/moldau/moldau/test/harness/virtual"
 )
 
 func TestSinkKit(t *testing.T) {
+	kithook.Wrap(t, virtual.Parallel)
 	connecttest.TestSink(t, Sink, func(t *testing.T) connecttest.SinkSystem {
-		t.Parallel()
 		var down atomic.Bool
 		var items []int // guarded by the server
 		server := newReceiver(t, func(w http.ResponseWriter, body string) {
@@ -50,8 +52,8 @@ func TestSinkKit(t *testing.T) {
 }
 
 func TestWebhookKit(t *testing.T) {
+	kithook.Wrap(t, virtual.Parallel)
 	connecttest.TestSource(t, Webhook, func(t *testing.T) connecttest.SourceSystem {
-		t.Parallel()
 		address := freeAddress(t)
 		w := sender(address + "/kit")
 		return connecttest.SourceSystem{

@@ -13,6 +13,8 @@ import (
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/connecttest"
+	"github.com/moldau/moldau/internal/base/synctest"
+	"github.com/moldau/moldau/internal/connect/kithook"
 )
 
 var firstPartition = connect.TopicPartition{Topic: "t"}
@@ -60,6 +62,7 @@ func TestKit(t *testing.T) {
 		}
 		return New(task, config, stores[task.Config["topics.dir"]])
 	}}
+	kithook.Wrap(t, synctest.Test)
 	connecttest.TestSink(t, plugin, func(t *testing.T) connecttest.SinkSystem {
 		var down atomic.Bool
 		store := client{newMemory(), func(effect func() error) error {

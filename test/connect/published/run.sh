@@ -8,4 +8,4 @@ source ../../../tools/goflags.sh
 ../servers/install.sh mariadb
 MYSQL_BIN=${MYSQL_BIN:-$(../servers/mysql-bin.sh 8.4)}
 export MYSQL_BIN
-go_test_with manual -timeout 20m -parallel 4 . "$@"
+go_test_with manual -timeout 20m -parallel 4 -run ^TestPublished ../../integration/connect "$@"
