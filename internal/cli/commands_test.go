@@ -25,6 +25,10 @@ import (
 // commandTimeout turns a command that hangs into a failure.
 const commandTimeout = time.Minute
 
+// startTime stands for the start of a process. Virtual time passes only once nothing else can run,
+// so every broker that is up has then applied what the previous command changed.
+const startTime = time.Millisecond
+
 // testCluster runs commands against a cluster.
 type testCluster struct {
 	*testclient.Clients
@@ -78,6 +82,7 @@ func (c *testCluster) startWith(stdin io.Reader, args []string) *runningCommand 
 }
 
 func (c *testCluster) startWithin(limit time.Duration, stdin io.Reader, args []string) *runningCommand {
+	time.Sleep(startTime)
 	r := &runningCommand{status: make(chan int, 1)}
 	p := &Program{Stdin: stdin, Stdout: &r.stdout, Stderr: &r.stderr, Environ: []string{remote.BrokersEnv + "=" + c.brokers}}
 	ctx, cancel := context.WithTimeout(c.t.Context(), limit)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/moldau/moldau/embedded"
 	"github.com/moldau/moldau/internal/cli/command"
 	"github.com/moldau/moldau/internal/client/admin"
@@ -17,6 +19,7 @@ func TestUncleanElectionPreviewsAndElectsTheBestReplica(t *testing.T) {
 		c.ok("", "quorum", "remove", "5")
 		c.ok("", "quorum", "remove", "4")
 		c.ok("", "topic", "create", "t", "-p", "1", "-r", "3", "-c", "min.insync.replicas=1")
+		c.awaitTopicOnAllBrokers("t") // a removed voter may take a while to find the leader
 		c.ok("", "partition", "move", "t", "--to", "3,4,5")
 		c.expect(command.StatusOK, "partition leader --unclean --all", "No election is needed")
 		for _, id := range []int{3, 4, 5} { // they end with 2, 4 and 6 records
@@ -54,4 +57,15 @@ func TestMoveWarnsOfFewerReplicas(t *testing.T) {
 		}
 		c.expect(command.StatusOK, "partition move t --to 3", "warning: --to names all replicas, so t-0 would go from 3 replicas to 1")
 	})
+}
+
+func (c *testCluster) awaitTopicOnAllBrokers(topic string) {
+	c.t.Helper()
+	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+	for _, seed := range c.Client.SeedBrokers() {
+		c.until("every broker to know "+topic, func() bool {
+			resp, err := req.RequestWith(c.t.Context(), seed)
+			return err == nil && resp.Topics[0].ErrorCode == 0
+		})
+	}
 }

@@ -56,6 +56,7 @@ func (s *script) program(ts *testscript.TestScript, line []string, stdout, stder
 	if !s.inProcess || line[0] != "moldau" {
 		ts.Fatalf("%s cannot run in the test's process here; use exec", line[0])
 	}
+	time.Sleep(startTime)
 	p := &Program{Stdin: strings.NewReader(s.input), Stdout: stdout, Stderr: stderr, Version: scriptVersion, Nodes: fakeRuntime{}}
 	s.input = ""
 	for name, value := range s.variables {
