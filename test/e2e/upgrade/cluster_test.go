@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -106,23 +105,23 @@ const (
 func (c *cluster) extraAddress(number int) string { return fmt.Sprint("127.0.0.1:", c.Port+20+number) }
 
 // The ports of clusters are below the ephemeral range, so that no client takes that of a stopped node.
-// Each cluster has a block of its own, because a test can run several.
+// Each cluster has a block of its own.
 const (
-	firstPort  = 19000
-	portBlock  = 60
-	portBlocks = 16
+	firstPort = 19000
+	lastPort  = 19999
+	portBlock = 60
 )
 
-var lastBlock = func() *atomic.Int32 {
-	n := new(atomic.Int32)
-	n.Store(int32(os.Getpid() % portBlocks))
-	return n
-}()
-
-// freePorts returns the first port of a cluster whose ports are all free.
+// freePorts returns the first port of a cluster whose ports are all free. It listens on the last port of
+// the block until the test ends, so that no other cluster takes the block while the nodes are stopped.
 func freePorts(t *testing.T) int {
-	for range portBlocks {
-		c := cluster{Cluster: nodes.New("", "", firstPort+int(lastBlock.Add(1))%portBlocks*portBlock)}
+	for port := firstPort; port+portBlock-1 <= lastPort; port += portBlock {
+		claim, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+portBlock-1))
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { _ = claim.Close() })
+		c := cluster{Cluster: nodes.New("", "", port)}
 		free := true
 		for id := int32(1); id <= nodes.Count; id++ {
 			free = free && isFree(c.Address(id)) && isFree(c.ControllerAddress(id))
@@ -131,10 +130,10 @@ func freePorts(t *testing.T) int {
 			free = free && isFree(c.extraAddress(number))
 		}
 		if free {
-			return c.Port
+			return port
 		}
 	}
-	t.Fatalf("no free ports between %d and %d", firstPort, firstPort+portBlocks*portBlock)
+	t.Fatalf("no free ports between %d and %d", firstPort, lastPort)
 	return 0
 }
 
