@@ -16,7 +16,7 @@ import (
 )
 
 // The manifest of a Streams application is described in docs/develop/format/streams-state.md. The library
-// has its own reader, in streams/internal/topics, where a test runs this one against it.
+// has its own reader, in streams/internal/topics. A test in streams/internal/integration runs this one against it.
 const (
 	manifestSuffix  = admin.StreamsManifestSuffix
 	manifestVersion = 1

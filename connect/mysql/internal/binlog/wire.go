@@ -26,6 +26,7 @@ import (
 	"github.com/moldau/moldau/connect/internal/tlsconfig"
 	"github.com/moldau/moldau/connect/mysql/internal/catalog"
 	"github.com/moldau/moldau/connect/mysql/internal/position"
+	"github.com/moldau/moldau/internal/base/sockets"
 )
 
 const (
@@ -107,7 +108,7 @@ func dial(ctx context.Context, db *catalog.DB, request func(*wire) error) (*wire
 
 func login(ctx context.Context, a *jdbc.Address, security *tls.Config) (*client.Conn, error) {
 	address := net.JoinHostPort(a.Host, strconv.Itoa(int(a.Port)))
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := sockets.Dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
