@@ -110,6 +110,7 @@ var realSockets = []string{
 	"internal/base/sockets",
 	"internal/broker/inproc", // reserves ports
 	"internal/broker/server", // sets socket options
+	"internal/cli/clitest",   // a fake broker for tests
 }
 
 func TestTheProductDialsThroughSockets(t *testing.T) {
