@@ -22,6 +22,7 @@ type conn struct {
 
 	closed          bool // by its own process
 	reset           bool // the other side is gone, and whatever was on its way
+	rejected        bool // it has written to a peer that had closed
 	readBy, writeBy time.Time
 }
 
@@ -144,8 +145,12 @@ func (c *conn) tryWrite(p []byte) (count int, changed <-chan struct{}, err error
 		return 0, nil, net.ErrClosed
 	case !c.writeBy.IsZero() && !now.Before(c.writeBy):
 		return 0, nil, os.ErrDeadlineExceeded
-	case c.reset || c.in.ended && c.peer.closed && !c.in.link.cut:
+	case c.reset || c.rejected:
 		return 0, nil, syscall.EPIPE
+	case c.in.ended && c.peer.closed && !c.in.link.cut:
+		// As with TCP, only the reply to this write says so. The writer can go on to read why.
+		c.rejected = true
+		return len(p), nil, nil
 	}
 	if count = min(len(p), streamBytesMax-out.bytes); count > 0 {
 		at := c.net.arrivalLocked(out.link, now)

@@ -82,8 +82,9 @@ func TestBytesArriveInOrderAfterADelay(t *testing.T) {
 		time.Sleep(time.Minute)
 		p.want(p.got, "twothree", nil)
 		p.want(p.got, "", io.EOF)
+		p.send(p.got, "lost")
 		if _, err := p.got.Write([]byte("x")); !errors.Is(err, syscall.EPIPE) {
-			p.t.Errorf("writing to who has closed: %v", err)
+			p.t.Errorf("writing again to a peer that has closed: %v", err)
 		}
 	})
 }
