@@ -115,7 +115,7 @@ table() {
     echo
   done
   echo
-  cat "$results"/*.notes 2>/dev/null | sort -u
+  find "$results" -name '*.notes' -exec cat {} + | sort -u
 }
 
 # document is the page, of which this run writes one part and keeps the other.
