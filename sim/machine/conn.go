@@ -34,6 +34,7 @@ type stream struct {
 	last    time.Time // when the latest of chunks arrives
 	ended   bool      // no more follows
 	changed signal
+	writes  spinGuard
 }
 
 type chunk struct {
@@ -153,7 +154,7 @@ func (c *conn) tryWrite(p []byte) (count int, changed <-chan struct{}, err error
 		return len(p), nil, nil
 	}
 	if count = min(len(p), streamBytesMax-out.bytes); count > 0 {
-		at := c.net.arrivalLocked(out.link, now)
+		at := c.net.arrivalLocked(out.link, now).Add(out.writes.delay(now))
 		if at.Before(out.last) {
 			at = out.last
 		}

@@ -52,7 +52,7 @@ func (l *Loopback) Listen(network, address string) (net.Listener, error) {
 	return l.process.listen(route(at).String(), addr)
 }
 
-// Dial is DialContext of a net.Dialer for TCP. It never waits.
+// Dial is DialContext of a net.Dialer for TCP.
 func (l *Loopback) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	at, err := resolve(address)
 	if err != nil {

@@ -113,7 +113,9 @@ type Process struct {
 	net  *Network
 	host string
 
-	ended bool // guarded by net.mu
+	// These are guarded by net.mu.
+	ended bool
+	dials spinGuard
 }
 
 // Start starts a process. A host that was dark has power again, and what it had connections with learns that they are over.
@@ -196,7 +198,7 @@ type call struct {
 }
 
 func (p *Process) dial(ctx context.Context, call call) (net.Conn, error) {
-	for begun := time.Now(); ; {
+	for begun := p.beginDial(); ; {
 		c, due, changed, err := p.tryDial(call, begun)
 		if c != nil || err != nil {
 			return c, err
@@ -205,6 +207,14 @@ func (p *Process) dial(ctx context.Context, call call) (net.Conn, error) {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
 		}
 	}
+}
+
+// beginDial returns when a new dial leaves the host.
+func (p *Process) beginDial() time.Time {
+	p.net.mu.Lock()
+	defer p.net.mu.Unlock()
+	now := time.Now()
+	return now.Add(p.dials.delay(now))
 }
 
 // tryDial connects, or tells when to look again: at due, if that is not zero, and when something has changed.
