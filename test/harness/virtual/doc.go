@@ -9,7 +9,8 @@
 //
 // The clock moves only while every goroutine of the test waits, so a slow machine fires no timer,
 // and a long timeout costs nothing. Whatever uses package sockets or http.DefaultTransport is on the
-// test's network. Files are real, and so are their modification times.
+// test's network. A client of franz-go is only if it has the options of package testclient, or the
+// cluster's ClientOptions. Files are real, and so are their modification times.
 //
 // These rules of testing/synctest apply:
 //   - The clock stands still while a goroutine spins, or waits for a sync.Mutex, a real socket or a

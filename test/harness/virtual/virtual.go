@@ -48,14 +48,19 @@ func Parallel(t *testing.T, test func(*testing.T)) {
 	Test(t, test)
 }
 
-// Test runs test in virtual time, which starts at the real time.
+// Test runs test in virtual time, which starts at the real time. In its short form, it may take an hour.
 func Test(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	if !enabled {
 		test(t)
 		return
 	}
-	Always(t, test)
+	Always(t, func(t *testing.T) {
+		if testing.Short() {
+			limitTime(t)
+		}
+		test(t)
+	})
 }
 
 // Always is Test in virtual time even without the build tag, for a test that sleeps for long, measures

@@ -29,7 +29,7 @@ func TestEachTestHasItsOwnPorts(t *testing.T) {
 }
 
 func TestHTTPWaitsInVirtualTime(t *testing.T) {
-	Test(t, func(t *testing.T) {
+	Always(t, func(t *testing.T) {
 		slow := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { time.Sleep(time.Hour) })
 		plain, secure := Server(t, slow), TLSServer(t, slow)
 		began := time.Now()

@@ -14,6 +14,8 @@ const (
 	// stalledLooks is how often a bubble must be found unchanged, with nothing that could run. A
 	// lack of CPU does not count, because its goroutines are runnable then.
 	stalledLooks = 6
+	// timeLimit is in virtual time, so it does not depend on the machine.
+	timeLimit = time.Hour
 )
 
 // A watchdog explains the two ways in which a bubble fails to end: its clock has stopped, or its
@@ -73,4 +75,14 @@ func (w *watchdog) stop(t *testing.T) {
 		panic(p)
 	}
 	t.Errorf("%v:\n\n%s", p, describe(w.goroutines()))
+}
+
+// limitTime ends a test that waits forever while the timers of a broker keep its clock moving.
+func limitTime(t *testing.T) {
+	timer := time.AfterFunc(timeLimit, func() {
+		own := slices.DeleteFunc(ownBubble().goroutines(), func(g goroutine) bool { return !strings.Contains(g.stack, "_test.go:") })
+		panic(fmt.Sprintf("%s: it has not ended after %v of virtual time; if it must sleep so long, use virtual.Always. It waits here:\n\n%s",
+			t.Name(), timeLimit, describe(own)))
+	})
+	t.Cleanup(func() { timer.Stop() })
 }
