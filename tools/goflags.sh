@@ -16,6 +16,11 @@ test_tags=synctests
 
 # go_test is go test with broken invariants that panic. It leaves vet to .ci/lint.
 go_test() {
+  case $GOFLAGS in
+    *-run=* | *-skip=* | *-list=* | *-count=0*)
+      echo "GOFLAGS leaves tests out; remove -run, -skip, -list and -count=0 from it, and select with TEST" >&2
+      return 2 ;;
+  esac
   go test -tags="$test_tags" -ldflags='-w -X=github.com/moldau/moldau/internal/base/invariant.mode=strict' -vet=off "$@"
 }
 

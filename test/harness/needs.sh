@@ -12,19 +12,26 @@ packages() {
   exit 1
 }
 
+program() { # NAME DEBIAN-PACKAGE...
+  command -v "$1" >/dev/null || packages "${@:2}"
+  command -v "$1" >/dev/null && return
+  echo "$1 is installed, but not on PATH; add its directory, which dpkg -L $2 shows" >&2
+  exit 1
+}
+
 needs() {
   local tool
   for tool; do
     case $tool in
       java)
-        command -v javac >/dev/null || packages default-jdk-headless
-        command -v mvn >/dev/null || packages maven ;;
+        program javac default-jdk-headless
+        program mvn maven ;;
       python) python3 -c 'import ensurepip' 2>/dev/null || packages python3-venv ;;
-      node) command -v npm >/dev/null || packages nodejs npm ;;
-      gcc) command -v gcc >/dev/null || packages gcc libc6-dev ;;
-      ip) command -v ip >/dev/null || packages iproute2 ;;
-      nft) command -v nft >/dev/null || packages nftables ;;
-      systemd-analyze) command -v systemd-analyze >/dev/null || packages systemd ;;
+      node) program npm nodejs npm ;;
+      gcc) program gcc gcc libc6-dev ;;
+      ip) program ip iproute2 ;;
+      nft) program nft nftables ;;
+      systemd-analyze) program systemd-analyze systemd ;;
       micromamba)
         command -v micromamba >/dev/null && continue
         echo "micromamba is missing; install it with: bash <(curl -L micro.mamba.pm/install.sh)" >&2
@@ -33,7 +40,7 @@ needs() {
         [ "$(id -u)" = 0 ] && continue
         echo "this suite needs root; put this before the command: sudo env \"PATH=\$PATH\"" >&2
         exit 1 ;;
-      *) command -v "$tool" >/dev/null || packages "$tool" ;;
+      *) program "$tool" "$tool" ;;
     esac
   done
 }

@@ -5,7 +5,7 @@
 #   AREA=streams   only that product; the function area below lists them
 #   PKG=DIRECTORY  only that package; DIRECTORY/... includes those below it
 #   SINCE=COMMIT   only the packages whose own Go files differ from that commit; at most the 25 that differ most
-#   TEST=NAME      only that test, or TestName/subtest
+#   TEST=NAME      only that test, or TestName/subtest, verbosely; it fails if the test is missing or skipped
 #   COUNT=1        runs each test so often, and uses no cached result
 #   LONG=1         the long form: without -short
 #   RACE=1         under the race detector, which needs a C compiler
@@ -14,6 +14,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 source tools/goflags.sh
 module=$(go list -m)
+export TZ=UTC # Go's test cache does not know the time zone
 
 real='^(TestReal[A-Z_]|Example)' # an example shows what users write, and so has no virtual time
 # These start first, so that the other cores are not idle at the end.
@@ -50,10 +51,16 @@ test_files() { # PATTERN
 folders() { sed 's|/[^/]*$||' | sort -u; }
 matching() { grep "$@" || [ $? = 1 ]; } # grep, where no match is no error
 
+# changed_lines prints the added and the removed lines and the name of each Go file, also of untracked ones.
+changed_lines() { # COMMIT
+  git diff --numstat --no-renames "$1" -- '*.go' || return
+  git ls-files --others --exclude-standard -- '*.go' | while read -r file; do echo "$(wc -l <"$file") 0 $file"; done
+}
+
 # most_changed prints those of the packages that have changed since the commit.
 most_changed() { # COMMIT PACKAGES
   local changed most=25
-  changed=$(git diff --numstat --no-renames "$1" -- '*.go' |
+  changed=$(changed_lines "$1" |
     awk '{ sub("/[^/]*$", "", $3); lines[$3] += $1 + $2 } END { for (dir in lines) print lines[dir], dir }' |
     sort -rn | cut -d' ' -f2 | matching -Fx "$2") || die "cannot compare with SINCE=$1"
   sed -n "1,${most}p" <<<"$changed"
@@ -67,8 +74,44 @@ run() { # PACKAGES FLAG...
   go_test "${flags[@]}" "${@:2}" $(sed 's|^|./|' <<<"$ordered") ${ARGS:-} 2>&1 | tee -a "$log" || status=1
 }
 
+# compile_untested compiles the selected packages that have no tests, in case no test imports them.
+compile_untested() {
+  local untested
+  untested=$(go list -tags="$test_tags" -f '{{if not (or .TestGoFiles .XTestGoFiles)}}{{.ImportPath}}{{end}}' "$pattern" |
+    matching -E "^$module/($in_area)(/|\$)")
+  [ -z "$untested" ] || go_test $untested 2>&1 | matching -vF '[no test files]' | tee -a "$log" || status=1
+}
+
+# check_ran fails unless each test that TEST names has passed. go test passes if it is misspelt or skipped.
+check_ran() {
+  local names=("$name") levels one
+  [[ $name == *'('* ]] || IFS='|' read -ra names <<<"$name"
+  levels="(/[^ ]+){$(($(tr -cd / <<<"$TEST" | wc -c)))} "
+  for one in "${names[@]}"; do
+    if grep -qE -e "--- PASS: ($one)$levels" "$log"; then continue; fi
+    grep -qE -e "--- SKIP: ($one)[/ ]" "$log" && die "$one was skipped, for the reason above; make test-long has the long tests"
+    die "there is no test $one${TEST#"$name"}"
+  done
+}
+
+# assignments prints those of the variables that are set, quoted for the shell and for make.
+assignments() { # NAME...
+  local variable
+  for variable; do
+    [ -z "${!variable:-}" ] || printf ' %s=%q' "$variable" "${!variable//\$/\$\$}"
+  done
+}
+
+[[ ! " ${ARGS:-} " =~ \ --?(run|count)[=\ ] ]] || die "ARGS=$ARGS would override the selection; use TEST and COUNT"
+[[ ${COUNT:-1} =~ ^[1-9][0-9]*$ ]] || die "COUNT=$COUNT runs no test; use 1 or more"
+seeds=$(assignments SEED SEEDS FIRST STEPS MINUTES SLIPS OMIT RAPID_SEED RAPID_CHECKS CONNECTTEST_SEED)
+[ -z "$seeds" ] || COUNT=${COUNT:-1} # Go's test cache misses a variable that is read before the first test
+
 pattern=${PKG:-...}
-files=$(test_files "./${pattern#./}")
+for prefix in "$module/" "$PWD/" ./; do pattern=${pattern#"$prefix"}; done
+pattern=./$pattern
+in_area='.*'
+files=$(test_files "$pattern")
 packages=$(folders <<<"$files")
 if [ -n "${AREA:-}" ]; then
   in_area=$(area "$AREA")
@@ -100,14 +143,15 @@ if [ -n "${TEST:-}" ]; then
   name=${TEST%%/*}
   packages=$(matching -lE "^func ($name)\\(" $files | folders | matching -Fx "$packages")
   [ -n "$packages" ] || die "there is no test $name${PKG:+ in $PKG}${AREA:+ in the area $AREA}"
-  run "$packages" -run "^($name)\$${TEST#"$name"}"
+  run "$packages" -v -run "^($name)\$${TEST#"$name"}"
+  [ "$status" != 0 ] || check_ran
 else
   echo "compiling and testing $(($(wc -l <<<"$packages"))) packages"
   run "$packages" -skip "$left_out"
   run "$(matching -lE "^func ${real#^}" $files | folders | matching -Fx "$packages")" -run "$real" -p 2 -parallel 2
+  [ -n "${RACE:-}" ] || compile_untested
 fi
 
-given=
-for variable in LONG RACE FIRST SEEDS STEPS MINUTES; do given+=${!variable:+ $variable=${!variable}}; done
-awk -v module="$module/" -v given="$given${ARGS:+ ARGS='$ARGS'}" -f test/runner/repeat.awk "$log"
+given=$(assignments LONG RACE ARGS)$seeds chosen=$(assignments TEST) \
+  awk -v module="$module/" -v runs="${COUNT:-1}" -f test/runner/repeat.awk "$log"
 exit "$status"

@@ -20,12 +20,13 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 	"time"
 )
 
-// ciBudget keeps a run that has everything to compile and to check within the 90 minutes that a
-// submission may take. The race detector, which is the longest row, is the first after the stage ci.
+// ciBudget keeps a run that has everything to compile and to check within a CI job of
+// 90 minutes. The race detector, which is the longest row, is the first after the stage ci.
 const ciBudget = 45 * time.Minute
 
 var (
@@ -115,7 +116,9 @@ func parseFlags(r *runner, command string, args []string) (options, []string, er
 	if r.lanes < 1 {
 		return o, nil, errors.New("-lanes must be at least 1")
 	}
-	return o, flags.Args(), nil
+	var err error
+	r.dir, err = filepath.Abs(r.dir) // the summary names it, and .ci/run is in a clone
+	return o, flags.Args(), err
 }
 
 // choose returns the suites of a command, and sets how r runs them.
@@ -130,11 +133,13 @@ func choose(r *runner, table []suite, command string, names []string, base strin
 		if base == "" {
 			return nil, errors.New("ci needs -base")
 		}
+		dropVariables(r.out)
 		r.budget = ciBudget
 		r.env = []string{"CI_BASE=" + base}
 		touched, err := changed(ofStages(table, stageCheck), base)
 		return append(ofStages(table, stageCI), touched...), err
 	case "check":
+		dropVariables(r.out)
 		return ofStages(table, stageCI, stageCheck), nil
 	case "full":
 		r.resume = true

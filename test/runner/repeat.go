@@ -35,8 +35,11 @@ func repeatCommands(s suite, log, variables, seed string) []string {
 	if len(commands) > 0 {
 		return commands
 	}
-	words := append([]string{"make suite NAME=" + s.name}, makeWord.FindAllString(variables, -1)...)
-	if seed != "" && !slices.Contains(words, "SEED="+seed) {
+	words := []string{"make suite NAME=" + s.name}
+	if variables != "" {
+		words = append(words, variables)
+	}
+	if seed != "" && !slices.Contains(strings.Fields(variables), "SEED="+seed) {
 		words = append(words, "SEED="+seed)
 	}
 	return []string{strings.Join(words, " ")}

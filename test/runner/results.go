@@ -3,16 +3,12 @@
 package main
 
 import (
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
-	"strings"
 	"text/tabwriter"
 )
 
@@ -28,46 +24,12 @@ const (
 	leftOut  outcome = "left out" // the budget was used up
 )
 
-// A basis is what a result holds for.
-type basis struct {
-	Commit    string `json:"commit"`
-	Variables string `json:"variables,omitempty"` // on make's command line, such as DURATION=1m
-}
-
 type result struct {
 	basis
 	Outcome outcome  `json:"outcome"`
 	Seconds float64  `json:"seconds"`
 	CPU     float64  `json:"cpu_seconds"`      // without processes that nobody waited for, such as Apache Kafka's
 	Repeat  []string `json:"repeat,omitempty"` // a command for each failure
-}
-
-// currentBasis names HEAD, with a hash of the uncommitted changes to tracked files.
-func currentBasis() (basis, error) {
-	commit, err := git("rev-parse", "--short=10", "HEAD")
-	if err != nil {
-		return basis{}, err
-	}
-	changes, err := git("diff", "HEAD")
-	if err != nil {
-		return basis{}, err
-	}
-	if changes != "" {
-		commit += fmt.Sprintf("+%.3x", sha256.Sum256([]byte(changes)))
-	}
-	return basis{Commit: commit, Variables: variablesOf(os.Getenv("MAKEFLAGS"))}, nil
-}
-
-var makeWord = regexp.MustCompile(`(\\.|\S)+`)
-
-// variablesOf returns the assignments in MAKEFLAGS, except for the runner's own.
-func variablesOf(makeflags string) string {
-	words := slices.DeleteFunc(makeWord.FindAllString(makeflags, -1), func(word string) bool {
-		name, _, assigns := strings.Cut(word, "=")
-		return !assigns || word[0] == '-' || name == "FULL" || name == "NAME"
-	})
-	slices.Sort(words)
-	return strings.Join(words, " ")
 }
 
 func (r *runner) file(s suite, extension string) string {

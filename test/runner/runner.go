@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"time"
 )
@@ -181,5 +182,23 @@ func (r *runner) runLogged(cmd *exec.Cmd, logName string) error {
 		}
 		defer stop()
 	}
-	return runGroup(cmd)
+	if err := runGroup(cmd); err != nil {
+		return err
+	}
+	return checkTestsRan(logName)
+}
+
+var (
+	goPackage      = regexp.MustCompile(`(?m)^ok +\t`)
+	emptyGoPackage = regexp.MustCompile(`(?m)^ok +\t.*\[no tests to run\]$`)
+)
+
+// checkTestsRan fails if a suite has called go test, and that found no test in any package.
+func checkTestsRan(logName string) error {
+	log, err := os.ReadFile(logName)
+	empty := len(emptyGoPackage.FindAll(log, -1))
+	if empty > 0 && empty == len(goPackage.FindAll(log, -1)) {
+		return errors.New("no test has run; check the names that select them")
+	}
+	return err
 }

@@ -23,13 +23,6 @@ func TestFits(t *testing.T) {
 	}
 }
 
-func TestVariables(t *testing.T) {
-	got := variablesOf(`s --jobserver-auth=3,4 -- N=5 NAME=a FULL=-keep\ -only=a CLIENTS=a\ b`)
-	if got != `CLIENTS=a\ b N=5` {
-		t.Error(got)
-	}
-}
-
 func newRunner(t *testing.T, out io.Writer) *runner {
 	t.Setenv("SEED", "")
 	r := &runner{out: out, dir: t.TempDir(), lanes: 1, firstPort: 1000, timeout: time.Hour}
@@ -100,6 +93,17 @@ func TestRealBudgetLeavesOutOnlyTheStageCheck(t *testing.T) {
 	}
 }
 
+func TestRealSuiteWithoutTestsFails(t *testing.T) {
+	const empty = `printf 'ok  \tm/a\t0.1s [no tests to run]\n'`
+	r := newRunner(t, io.Discard)
+	if err := runAndSummarize(t, r, row("none", empty)); !errors.Is(err, errFailed) {
+		t.Errorf("without a test: %v", err)
+	}
+	if err := runAndSummarize(t, r, row("some", empty+`; printf 'ok  \tm/b\t0.1s\n'`)); err != nil {
+		t.Errorf("with the tests of one package: %v", err)
+	}
+}
+
 func TestRealTimeout(t *testing.T) {
 	r := newRunner(t, io.Discard)
 	r.timeout = 50 * time.Millisecond
@@ -124,18 +128,28 @@ func TestRealFailedGoTestsNameTheirCommands(t *testing.T) {
 FAIL
 FAIL	m/sim/a	1.1s
 FAIL	m/broken [build failed]
+panic: test timed out after 30m0s
+	running tests:
+		TestSlow (29m1s)
+		TestSlow/part (29m1s)
+FAIL	m/slow	1800.1s
+panic: TestStuck/part: virtual time has stopped
+FAIL	m/stuck	30.1s
 FAIL
 `
 	const want = `repeat: make test COUNT=1 PKG=sim/a TEST=TestSeeds RACE=1 FIRST=7 SEEDS=1
 repeat: make test COUNT=1 PKG=sim/a TEST=TestRapid RACE=1 RAPID_SEED=42
 repeat: make test COUNT=1 PKG=sim/a TEST=TestPlain RACE=1
 repeat: make test COUNT=1 PKG=broken RACE=1
+repeat: make test COUNT=1 PKG=slow TEST=TestSlow RACE=1
+repeat: make test COUNT=1 PKG=stuck TEST=TestStuck RACE=1
 `
 	program, err := os.ReadFile("repeat.awk") // in this process, so that Go's test cache sees the file
 	if err != nil {
 		t.Fatal(err)
 	}
-	awk := exec.Command("awk", "-v", "module=m/", "-v", "given= RACE=1", string(program))
+	awk := exec.Command("awk", "-v", "module=m/", "-v", "runs=1", string(program))
+	awk.Env = []string{"given= RACE=1"}
 	awk.Stdin = strings.NewReader(output)
 	if got, err := awk.CombinedOutput(); string(got) != want {
 		t.Errorf("%v:\n%s", err, got)

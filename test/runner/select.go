@@ -60,7 +60,11 @@ func filter(suites []suite, only, skip string) ([]suite, error) {
 	if only == "" {
 		wanted = suites
 	}
-	return where(wanted, func(s suite) bool { return !contains(skipped, s) }), nil
+	wanted = where(wanted, func(s suite) bool { return !contains(skipped, s) })
+	if len(wanted) == 0 {
+		return nil, fmt.Errorf("-skip=%s leaves no suite to run", skip)
+	}
+	return wanted, nil
 }
 
 // changed returns the suites with a path that differs from the commit base.

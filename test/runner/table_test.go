@@ -77,6 +77,9 @@ func TestSelection(t *testing.T) {
 			t.Errorf("%+v: got %q, %v", tt, names(got), err)
 		}
 	}
+	if _, err := filter(table, "a", "a"); err == nil {
+		t.Error("an empty selection is accepted")
+	}
 	if _, err := named(table, []string{"a", "gone"}); err == nil || !strings.Contains(err.Error(), `no suite matches "gone"`) {
 		t.Errorf("an unknown name: %v", err)
 	}
