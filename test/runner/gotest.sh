@@ -107,6 +107,10 @@ assignments() { # NAME...
 seeds=$(assignments SEED SEEDS FIRST STEPS MINUTES SLIPS OMIT RAPID_SEED RAPID_CHECKS CONNECTTEST_SEED)
 [ -z "$seeds" ] || COUNT=${COUNT:-1} # Go's test cache misses a variable that is read before the first test
 
+log=$(mktemp)
+trap 'rm -f "$log"' EXIT
+status=0
+
 pattern=${PKG:-...}
 for prefix in "$module/" "$PWD/" ./; do pattern=${pattern#"$prefix"}; done
 pattern=./$pattern
@@ -117,7 +121,10 @@ if [ -n "${AREA:-}" ]; then
   in_area=$(area "$AREA")
   packages=$(matching -E "^($in_area)(/|\$)" <<<"$packages")
 fi
-[ -n "$packages" ] || die "no package with tests matches${PKG:+ PKG=$PKG}${AREA:+ AREA=$AREA}"
+if [ -z "$packages" ]; then
+  compile_untested
+  die "no package with tests matches${PKG:+ PKG=$PKG}${AREA:+ AREA=$AREA}"
+fi
 
 flags=(-timeout "$([ -n "${LONG:-}" ] && echo 2h || echo 30m)")
 [ -n "${LONG:-}" ] || flags+=(-short)
@@ -136,9 +143,6 @@ if [ -n "${SINCE:-}" ]; then
   [ -n "$packages" ] || { echo "no package with tests has changed since $SINCE"; exit 0; }
 fi
 
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
-status=0
 if [ -n "${TEST:-}" ]; then
   name=${TEST%%/*}
   packages=$(matching -lE "^func ($name)\\(" $files | folders | matching -Fx "$packages")
