@@ -75,7 +75,7 @@ func (c *consumer) run(ctx context.Context) error {
 	if c.client, err = c.conn.Dial(ctx, append(c.options(), kgo.WithContext(lifetime))...); err != nil {
 		return err
 	}
-	defer c.client.Close()
+	defer kclient.CloseAfterLeaving(c.client)
 	if c.group != nil {
 		defer abandon()
 		defer c.leave(ctx)

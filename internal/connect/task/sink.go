@@ -96,7 +96,7 @@ func runSink(a *attempt) (err error) {
 	s.client.AllowRebalance()
 	s.revoked(a.closing, nil, nil)
 	_ = s.client.LeaveGroupContext(a.closing) // otherwise its session expires
-	s.client.Close()
+	kclient.CloseAfterLeaving(s.client)
 	s.lost(a.closing, nil, nil)
 	return nil
 }
