@@ -352,24 +352,28 @@ func (g *classicGroup) nextGeneration(now time.Time) {
 	g.topics = g.subscribedTopics()
 }
 
-// subscribedTopics reads the topics of all members out of their metadata. Every version of it begins
-// as version 0 does, so that it is read as that.
+// topicsIn reads the topics out of a consumer's metadata. Every version of it begins as version 0
+// does, so it is read as that.
+func topicsIn(metadata []byte) (topics []string, ok bool) {
+	var subscription kmsg.ConsumerMemberMetadata
+	if len(metadata) < 2 || subscription.ReadFrom(slices.Concat([]byte{0, 0}, metadata[2:])) != nil {
+		return nil, false
+	}
+	return subscription.Topics, true
+}
+
+// subscribedTopics returns the topics of all members, or nil if they are not known.
 func (g *classicGroup) subscribedTopics() topicSet {
 	if g.typ != consumerProtocolType {
 		return nil
 	}
 	topics := topicSet{}
 	for _, m := range g.members {
-		metadata := slices.Clone(m.metadata(g.protocol))
-		if len(metadata) < 2 {
+		subscribed, ok := topicsIn(m.metadata(g.protocol))
+		if !ok {
 			return nil
 		}
-		metadata[0], metadata[1] = 0, 0
-		var subscription kmsg.ConsumerMemberMetadata
-		if err := subscription.ReadFrom(metadata); err != nil {
-			return nil
-		}
-		for _, topic := range subscription.Topics {
+		for _, topic := range subscribed {
 			topics[topic] = struct{}{}
 		}
 		if len(topics) > topicsMax {

@@ -86,6 +86,33 @@ func TestSubscribedOfGeneration(t *testing.T) {
 	check("empty", "t1", false, true)
 }
 
+func TestStaticMemberWithOtherTopicsRebalances(t *testing.T) {
+	for name, c := range map[string]struct {
+		metadata   []byte
+		generation int32
+	}{
+		"another order and version": {metadata: subscription(3, "b", "a"), generation: 1},
+		"one more":                  {metadata: subscription(1, "a", "b", "c"), generation: 2},
+		"one less":                  {metadata: subscription(1, "a"), generation: 2},
+	} {
+		h := newHarness(t)
+		start := func(metadata []byte) {
+			join := joinMessage(9, "g", "")
+			join.InstanceID = new("pod")
+			join.Protocols[0].Metadata = metadata
+			h.handle(request(join))
+			h.wait(3*time.Second, func() {})
+		}
+		start(subscription(1, "a", "b"))
+		h.handle(request(&kmsg.SyncGroupRequest{Version: 5, Group: "g", MemberID: "pod-1", Generation: 1}))
+		h.reload()
+		start(c.metadata)
+		if got := h.shard.classic("g").generation; got != c.generation {
+			t.Errorf("%s: the generation is %d, want %d", name, got, c.generation)
+		}
+	}
+}
+
 // Members vote for the first of their protocols that everybody supports.
 func TestSelectProtocol(t *testing.T) {
 	for _, c := range []struct {

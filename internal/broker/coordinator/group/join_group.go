@@ -263,10 +263,10 @@ func (s *Shard) rejoin(ev *event, g *classicGroup, m *member, j *joinRequest, re
 }
 
 // replaceStatic gives the place of a static member to its next run, which does not know its member
-// id. A stable group need not rebalance where the elected protocol stays; its record names the new id, and
-// the old one holds until that is written.
+// id. A stable group need not rebalance if the elected protocol and the member's topics stay; its record
+// names the new id, and the old one holds until that is written.
 func (s *Shard) replaceStatic(ev *event, g *classicGroup, old *member, id string, j *joinRequest) {
-	if g.state == stateStable && g.keepsProtocol(old, j) {
+	if g.state == stateStable && g.keepsProtocol(old, j) && g.keepsTopics(old, j) {
 		s.replaceStable(ev, g, old, id, j)
 		return
 	}
@@ -300,6 +300,19 @@ func (g *classicGroup) keepsProtocol(m *member, j *joinRequest) bool {
 	}
 	elected := selectProtocol(others, common)
 	return elected != nil && g.protocol != nil && *elected == *g.protocol
+}
+
+// keepsTopics reports false if m is a consumer that now subscribes to other topics (ADR 0087).
+func (g *classicGroup) keepsTopics(m *member, j *joinRequest) bool {
+	if g.typ != consumerProtocolType {
+		return true
+	}
+	next := member{protocols: j.Protocols}
+	before, _ := topicsIn(m.metadata(g.protocol))
+	now, _ := topicsIn(next.metadata(g.protocol))
+	slices.Sort(before)
+	slices.Sort(now)
+	return slices.Equal(before, now)
 }
 
 // replaceStable writes the generation with the new id of a static member. Replay renames the member.
