@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/prose"
@@ -37,12 +38,17 @@ func showGroups(ctx context.Context, f *remote.Brokers, names []string, timed bo
 		}
 		bar.Set(1, 3, "reading the offsets of "+prose.Count(len(groups), "group"))
 		err = errors.Join(err, admin.ReadLag(ctx, client, groups))
+		var secondsErr error
 		if timed {
 			bar.Set(2, 3, "reading the timestamps of unread records")
-			err = errors.Join(err, admin.ReadLagSeconds(ctx, client, groups, time.Now()))
+			secondsErr = admin.ReadLagSeconds(ctx, client, groups, time.Now())
 		}
 		bar.Clear()
-		return errors.Join(show(groups), err)
+		if errors.Is(secondsErr, kerr.ThrottlingQuotaExceeded) {
+			f.Env.Warn(secondsErr.Error())
+			secondsErr = nil
+		}
+		return errors.Join(show(groups), err, secondsErr)
 	})
 }
 

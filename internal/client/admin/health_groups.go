@@ -45,7 +45,11 @@ func (e *examiner) checkGroups(ctx context.Context, h *Health) {
 	}
 	groups = slices.DeleteFunc(groups, (*Group).IsQueue)
 	errs = append(errs, HideForbiddenTopics(asking, e.client, groups), ReadLag(asking, e.client, groups))
-	errs = append(errs, ReadLagSeconds(asking, e.client, groups, time.Now()))
+	if err := ReadLagSeconds(asking, e.client, groups, time.Now()); errors.Is(err, errThrottled) {
+		h.warn(throttledCause, throttledAdvice)
+	} else {
+		errs = append(errs, err)
+	}
 	for _, g := range groups {
 		h.judgeMissed(g)
 	}

@@ -28,6 +28,13 @@ const (
 	probeResponseSize = 32 << 20
 )
 
+const (
+	throttledCause  = "the lag in seconds is unknown for some partitions, because this client has used up its fetch quota"
+	throttledAdvice = "try again with a longer --timeout, or raise the limit with moldau quota set"
+)
+
+var errThrottled = explainf(kerr.ThrottlingQuotaExceeded, "%s; %s", throttledCause, throttledAdvice)
+
 // A probe looks for the first record of a partition from an offset on.
 type probe struct {
 	TopicPartition
@@ -41,7 +48,8 @@ type probe struct {
 
 // ReadLagSeconds fills in the lag in seconds of groups that have been through ReadLag: the time
 // from the timestamp of the first unread record until now. It fetches one batch or a few for every
-// partition that has lag. It fills in what it can even if it returns an error.
+// partition that has lag. It fills in what it can even if it returns an error. That wraps
+// kerr.ThrottlingQuotaExceeded if only a quota was in the way.
 func ReadLagSeconds(ctx context.Context, client *kgo.Client, groups []*Group, now time.Time) error {
 	probes, readers := planProbes(groups)
 	if len(probes) == 0 {
@@ -51,10 +59,13 @@ func ReadLagSeconds(ctx context.Context, client *kgo.Client, groups []*Group, no
 		return err
 	}
 	var failed []TopicPartition
-	var cause error
+	var cause, throttled error
 	for _, p := range probes {
 		var seconds float64
 		switch {
+		case errors.Is(p.err, errThrottled):
+			throttled = p.err
+			continue
 		case p.err != nil:
 			failed, cause = append(failed, p.TopicPartition), cmp.Or(cause, p.err)
 			continue
@@ -74,7 +85,7 @@ func ReadLagSeconds(ctx context.Context, client *kgo.Client, groups []*Group, no
 		return explainf(cause, "cannot read the first unread record of %s (%s), so the lag in seconds is unknown; try again, or with a longer --timeout",
 			prose.FirstNames(slices.Compact(failed)), ErrorName(cause))
 	}
-	return nil
+	return throttled
 }
 
 // planProbes returns one probe for each offset that a group has yet to read, sorted by partition.
@@ -172,6 +183,10 @@ func fetchProbes(ctx context.Context, leader kmsg.Requestor, topicIDs map[string
 	if err != nil {
 		return err
 	}
+	if len(resp.Topics) == 0 && resp.ThrottleMillis > 0 {
+		memory.Release()
+		return awaitQuota(ctx, time.Duration(resp.ThrottleMillis)*time.Millisecond)
+	}
 	advanced := false
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
@@ -184,6 +199,15 @@ func fetchProbes(ctx context.Context, leader kmsg.Requestor, topicIDs map[string
 		return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errors.New("the broker returned no records"))
 	}
 	return nil
+}
+
+// awaitQuota waits out a throttle, unless that would take most of the time that the caller has left.
+func awaitQuota(ctx context.Context, throttle time.Duration) error {
+	if deadline, ok := ctx.Deadline(); ok && throttle > time.Until(deadline)/2 {
+		return errThrottled
+	}
+	kclient.Sleep(ctx, throttle)
+	return ctx.Err()
 }
 
 // advance takes what a fetch returned, and reports whether that brought the probe closer to its end.

@@ -62,7 +62,7 @@ type Reader struct {
 	// Markers includes the records that end transactions.
 	Markers bool
 	// Timeout bounds each fetch with its retries. If it is 0, a fetch is repeated only while
-	// the broker downloads the records, for up to RemoteTimeout.
+	// the broker downloads the records or throttles the client, for up to RemoteTimeout.
 	Timeout time.Duration
 	// FetchBytes, unless it is 0, lowers how much one fetch asks for.
 	FetchBytes int32
@@ -165,7 +165,7 @@ func (r *Reader) errorAt(offset int64, err error) error {
 func (r *Reader) fetch(ctx context.Context, offset int64, memory *budget.Hold) (*Fetched, error) {
 	timeout, again := r.Timeout, kerr.IsRetriable
 	if timeout == 0 {
-		timeout, again = RemoteTimeout, IsRemotePending
+		timeout, again = RemoteTimeout, isDelayed
 	}
 	fetching, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -178,6 +178,11 @@ func (r *Reader) fetch(ctx context.Context, offset int64, memory *budget.Hold) (
 			return nil, cmp.Or(ctx.Err(), err)
 		}
 	}
+}
+
+// isDelayed reports whether a broker has the records, but does not return them yet.
+func isDelayed(err error) bool {
+	return IsRemotePending(err) || errors.Is(err, kerr.ThrottlingQuotaExceeded)
 }
 
 func (r *Reader) fetchOnce(ctx context.Context, offset int64, memory *budget.Hold) (*Fetched, error) {
