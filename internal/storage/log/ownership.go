@@ -139,10 +139,37 @@ func (d *dataDir) isForeign(name string) bool {
 	}
 	path := filepath.Join(d.path, name)
 	if tp, ok := parsePartitionDir(name); ok {
-		return isForeignDir(d.env.fs, path) && !d.isCheckpointed(tp)
+		return (isForeignDir(d.env.fs, path) || d.isCopy(tp)) && !d.isCheckpointed(tp)
 	}
 	_, ok := parseSuffixedDir(name)
 	return !ok || isForeignDir(d.env.fs, path)
+}
+
+// datesFrom is far above the partitions of any topic, and below every date of eight digits.
+const datesFrom = 10_000_000
+
+var partitionNumberPattern = regexp.MustCompile(`-[0-9]+`)
+
+// isCopy reports whether a directory is somebody's copy of a log, under a name that only reads as
+// that of another topic's partition. Either it ends in a date, as orders-0-20260131 does, or it
+// extends the name of a log with the same topic id, as orders-0.old-2 does.
+func (d *dataDir) isCopy(tp ids.TopicPartition) bool {
+	if tp.Partition >= datesFrom {
+		return true
+	}
+	for _, number := range partitionNumberPattern.FindAllStringIndex(tp.Topic, -1) {
+		original := d.readableTopicID(tp.Topic[:number[1]])
+		if !original.IsZero() && original == d.readableTopicID(tp.String()) {
+			return true
+		}
+	}
+	return false
+}
+
+// readableTopicID returns zero after any error, which opening the log reports.
+func (d *dataDir) readableTopicID(name string) ids.TopicID {
+	id, _, _ := readPartitionMetadata(d.env.fs, filepath.Join(d.path, name))
+	return id
 }
 
 // isCheckpointed reports whether the data directory has a recovery point for a partition. Its

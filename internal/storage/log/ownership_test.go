@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/kafka/ids"
 	"github.com/moldau/moldau/internal/storage/epoch"
 	"github.com/moldau/moldau/internal/storage/vfs"
 )
@@ -65,6 +67,29 @@ func TestForeignEntriesAreUntouched(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestCopiesOfAPartitionAreNotLogs(t *testing.T) {
+	mem := vfs.NewMem()
+	s := openedStore(t, storeConfig(mem, "/a"))
+	logs := []ids.TopicPartition{partition("t", 0), partition("t-0", 1)}
+	for _, tp := range logs {
+		appendValues(t, createdLog(t, s, tp), "x")
+	}
+	closedStore(t, s)
+	// Without a recovery point, only its topic id shows that t-0-1 is no copy of t-0.
+	if err := mem.Remove("/a/" + recoveryPointCheckpoint); err != nil {
+		t.Fatal(err)
+	}
+	copies := []string{"saved-20260131", "t-0-2026-01-31", "t-0-20260131", "t-0.old-2"}
+	for _, name := range copies {
+		copyTestDir(t, mem, "/a/t-0", "/a/"+name)
+	}
+	s = openedStore(t, storeConfig(mem, "/a"))
+	defer closedStore(t, s)
+	if foreign := s.dirs[0].foreign; len(s.all(nil)) != len(logs) || !slices.Equal(foreign, copies) {
+		t.Errorf("there are %d logs, and the foreign entries %v", len(s.all(nil)), foreign)
+	}
 }
 
 func TestForeignFilesInAPartitionOutliveIt(t *testing.T) {
