@@ -110,7 +110,8 @@ Whatever the quorum decided after that is lost:
   - Retention and compaction are paused until you confirm the configs, as moldau cluster health explains.
   - Replicas return to where they were before later moves. Brokers set newer records aside, and delete none.
   - Partitions whose in-sync replicas were all on lost nodes stay offline until an unclean election.
-Empty the disks of the lost voters before they start again: a majority of them that cannot reach this node would run a second cluster.
+The lost voters must not start with their old metadata: a majority of them that cannot reach this node would run a second cluster.
+On each that still has its disk, move __cluster_metadata-0 away and set metadata.log.dir to a new directory. It keeps its replicas.
 `
 
 const recoveredAdvice = `

@@ -105,7 +105,7 @@ func TestADamagedVoterIsToBeEmptied(t *testing.T) {
 	put(t, disk, "00000000000000000001.log", grouped(t, 1, 1)+flip(grouped(t, 2, 2), 80)+grouped(t, 3, 3))
 	before := files(t, disk)
 	_, err = OpenMember(cfg, newMachine(), nil)
-	if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "empty all of ") {
+	if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "empty all of ") || !strings.Contains(err.Error(), "Without such a majority, remove nothing") {
 		t.Fatal(err)
 	}
 	if after := files(t, disk); before["00000000000000000001.log"] != after["00000000000000000001.log"] {

@@ -96,18 +96,23 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// remedy tells the operator what to do with a directory that must not vote.
+// remedy tells the operator what to do with a directory that must not vote. Several voters may give
+// this advice at once, and only a working quorum can admit a new member.
 func (c *Config) remedy() string {
 	rejoin := fmt.Sprintf("remove %s and set metadata.log.dir to a new directory, which keeps this node's replicas; or empty all of %s, which erases them",
 		filepath.Join(c.Dir, metadataLog.String()), c.Dir)
+	const (
+		withMajority    = "if a majority of the voters is running without this node, "
+		withoutMajority = "Without such a majority, remove nothing yet, and use moldau quorum recover (docs/operate/recovery.md#recovering-a-lost-quorum)"
+	)
 	if !c.bootstrapsAlone() {
-		return rejoin + ". The node then rejoins as a new member"
+		return withMajority + rejoin + ". The node then rejoins as a new member. " + withoutMajority
 	}
 	const restore = "restore the whole metadata directory from one backup (docs/operate/backup.md#damaged-files)"
 	if joined, _ := c.hasJoined(); !joined {
 		return restore
 	}
-	return fmt.Sprintf("if the quorum has other voters, %s. Then start the node with --join. If it has none, %s", rejoin, restore)
+	return fmt.Sprintf("%s. Then start the node with --join. %s. If the quorum has no other voters, %s", withMajority+rejoin, withoutMajority, restore)
 }
 
 // StateMachine is the state that the quorum replicates. Its methods are called by one goroutine, in

@@ -45,7 +45,7 @@ func (m *Member) Receive(msg Message) error {
 // stepCore passes a message to Raft, and adds advice for the operator if the logs conflict.
 func (m *Member) stepCore(msg *raftpb.Message) error {
 	if err := m.core.Step(msg); err != nil {
-		return fmt.Errorf("%w; the disk of one of the two nodes was rolled back to an older state. If it is this node's, %s", err, m.cfg.remedy())
+		return fmt.Errorf("%w; the disk of one of the two nodes was rolled back to an older state. If it is this node's: %s", err, m.cfg.remedy())
 	}
 	return nil
 }
