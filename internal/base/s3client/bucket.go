@@ -65,7 +65,7 @@ func (b *Bucket) Upload(ctx context.Context, key string, content *io.SectionRead
 
 // Create writes a small object unless it exists. Some servers ignore the condition.
 func (b *Bucket) Create(ctx context.Context, key string, content []byte, o WriteOptions) error {
-	ctx, cancel := b.bounded(ctx, 0, b.stall)
+	ctx, cancel := b.bounded(ctx, int64(len(content)), b.stall)
 	defer cancel()
 	options := o.put()
 	options.SetMatchETagExcept("*")

@@ -14,7 +14,12 @@ import (
 )
 
 // OpenS3 is the config.S3Opener of this program. Its errors name the setting that is wrong.
-func OpenS3(c config.RemoteS3) (objstore.Store, error) {
+func OpenS3(c config.RemoteS3) (objstore.Store, error) { return openS3(c, false) }
+
+// OpenPatientS3 is OpenS3 for a command that one failed request would end.
+func OpenPatientS3(c config.RemoteS3) (objstore.Store, error) { return openS3(c, true) }
+
+func openS3(c config.RemoteS3, patient bool) (objstore.Store, error) {
 	c, err := withAWSVariables(c)
 	if err != nil {
 		return nil, err
@@ -30,6 +35,7 @@ func OpenS3(c config.RemoteS3) (objstore.Store, error) {
 		SessionToken: c.SessionToken,
 		Encryption:   c.Encryption,
 		KMSKey:       c.KMSKey,
+		Patient:      patient,
 	})
 	switch {
 	case errors.Is(err, s3client.ErrKeyWithoutKMS):

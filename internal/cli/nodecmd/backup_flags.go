@@ -44,7 +44,7 @@ func (f *BackupFlags) With(env *command.Env, use func(b *bucket.Bucket, url stri
 	if err != nil {
 		return err
 	}
-	store, err := cfg.Remote.Open(host.OpenS3)
+	store, err := cfg.Remote.Open(host.OpenPatientS3)
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func (f *BucketFlags) Open(env *command.Env) (_ objstore.Store, url string, _ er
 	if err != nil {
 		return nil, "", err
 	}
-	store, err := cfg.Remote.Open(host.OpenS3)
+	store, err := cfg.Remote.Open(host.OpenPatientS3)
 	return store, cfg.Remote.URL, err
 }
 
@@ -72,7 +72,7 @@ func (f *BucketFlags) Borrowing() bucket.Options {
 		if err != nil {
 			return nil, err
 		}
-		return other.Open(host.OpenS3)
+		return other.Open(host.OpenPatientS3)
 	}
 	return bucket.Options{Key: f.opened.Backup.Key, Open: open}
 }

@@ -64,7 +64,9 @@ func (Process) RecoverQuorum(ctx context.Context, cfg *config.Broker, logger *sl
 
 // Restore implements [Runtime].
 func (Process) Restore(ctx context.Context, cfg *config.Broker, options broker.RestoreOptions) (backupapi.Restore, error) {
-	return broker.Restore(ctx, cfg, systemDeps(slog.New(slog.DiscardHandler)), options)
+	deps := systemDeps(slog.New(slog.DiscardHandler))
+	deps.OpenS3 = host.OpenPatientS3
+	return broker.Restore(ctx, cfg, deps, options)
 }
 
 func systemDeps(logger *slog.Logger) broker.Deps {

@@ -32,6 +32,9 @@ type Config struct {
 	AccessKey, SecretKey, SessionToken string
 	// Encryption is AES256, aws:kms, or empty for the bucket's default. KMSKey is for aws:kms.
 	Encryption, KMSKey string
+	// Patient is for a caller that has no backoff of its own. A request then waits up to two minutes
+	// between its attempts in all, if the server throttles it, or fails after having worked.
+	Patient bool
 	// Transport is nil for the usual one.
 	Transport http.RoundTripper
 }
@@ -41,7 +44,7 @@ func New(c Config) (*Store, error) {
 	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil {
 		return nil, fmt.Errorf("the bucket %q is invalid: %w", c.Bucket, err)
 	}
-	s := &Store{bucket: c.Bucket}
+	s := &Store{bucket: c.Bucket, retry: retrier{patient: c.Patient}}
 	if folder := strings.Trim(c.Prefix, "/"); folder != "" {
 		if !fs.ValidPath(folder) || folder == "." {
 			return nil, fmt.Errorf("the prefix %q is invalid: no name in it may be empty, . or ..; remove that name", c.Prefix)

@@ -38,7 +38,7 @@ func (s *Store) Create(ctx context.Context, key string, content []byte) error {
 
 func (s *Store) create(ctx context.Context, key string, content []byte) (attempts int, err error) {
 	content = bytes.Clone(content) // net/http may still read it after a request has failed
-	err = retry(ctx, func() error {
+	err = s.retry.do(ctx, func() error {
 		attempts++
 		return s.client.Create(ctx, s.prefix+key, content, s.options)
 	})

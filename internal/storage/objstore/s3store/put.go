@@ -22,7 +22,7 @@ func (s *Store) Put(ctx context.Context, key string, content *io.SectionReader, 
 		}
 		s.verification.Store(uint32(how))
 	}
-	err := retry(ctx, func() error { return s.client.Put(ctx, s.prefix+key, content, crc, how, s.options) })
+	err := s.retry.do(ctx, func() error { return s.client.Put(ctx, s.prefix+key, content, crc, how, s.options) })
 	return s.explain(err, putAction)
 }
 
@@ -44,13 +44,13 @@ func (s *Store) findVerification(ctx context.Context) (s3client.Verification, er
 		}
 	}
 	// This keeps a passing error, which has made both fail, from settling the choice.
-	err := retry(ctx, func() error { return s.putScratch(ctx, key, right, s3client.MD5) })
+	err := s.retry.do(ctx, func() error { return s.putScratch(ctx, key, right, s3client.MD5) })
 	return s3client.MD5, err
 }
 
 // rejects reports whether the server objects to a scratch object's checksum, or to how it is sent.
 func (s *Store) rejects(ctx context.Context, key string, crc uint32, how s3client.Verification) (rejected bool, err error) {
-	err = retry(ctx, func() error {
+	err = s.retry.do(ctx, func() error {
 		err := s.putScratch(ctx, key, crc, how)
 		if rejected = isBadRequest(err, how); rejected {
 			return nil

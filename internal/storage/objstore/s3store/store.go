@@ -24,6 +24,7 @@ type Store struct {
 	bucket  string
 	prefix  string // empty, or ends with a slash
 	options s3client.WriteOptions
+	retry   retrier
 
 	// What the server has been seen to do.
 	conditional  atomic.Bool   // it honors If-None-Match
@@ -35,7 +36,7 @@ func (s *Store) Close() error { return s.client.Close() }
 
 // Get implements objstore.Store.
 func (s *Store) Get(ctx context.Context, key string, maxBytes int64) (content []byte, _ error) {
-	err := retry(ctx, func() (err error) {
+	err := s.retry.do(ctx, func() (err error) {
 		content, err = s.client.Read(ctx, s.prefix+key, maxBytes)
 		return err
 	})
@@ -50,7 +51,7 @@ func (s *Store) GetRange(ctx context.Context, key string, position int64, dst []
 	if len(dst) == 0 { // HTTP has no empty range
 		return nil
 	}
-	err := retry(ctx, func() error { return s.client.ReadRange(ctx, s.prefix+key, position, dst) })
+	err := s.retry.do(ctx, func() error { return s.client.ReadRange(ctx, s.prefix+key, position, dst) })
 	return s.explainRead(ctx, key, err)
 }
 
@@ -101,7 +102,7 @@ func (s *Store) List(ctx context.Context, prefix string, each func(objstore.Obje
 		last = o.Key
 		return each(objstore.Object{Key: o.Key[len(s.prefix):], Size: o.Size, Archived: o.Archived})
 	}
-	err := retry(ctx, func() error { return s.client.WalkAfter(ctx, s.prefix+prefix, last, visit) })
+	err := s.retry.do(ctx, func() error { return s.client.WalkAfter(ctx, s.prefix+prefix, last, visit) })
 	if disorder != nil {
 		return disorder
 	}
@@ -115,7 +116,7 @@ func (s *Store) Delete(ctx context.Context, keys []string) error {
 		for i, key := range batch {
 			names[i] = s.prefix + key
 		}
-		if err := retry(ctx, func() error { return s.client.RemoveAll(ctx, names) }); err != nil {
+		if err := s.retry.do(ctx, func() error { return s.client.RemoveAll(ctx, names) }); err != nil {
 			return s.explain(err, deleteAction)
 		}
 	}
