@@ -42,7 +42,9 @@ func printPromotion(w io.Writer, outcome *linkapi.Outcome, dryRun bool) {
 	case len(ready) == 0 && outcome.ErrorCode == 0:
 		printLine(w, "No topic is left to promote.")
 	case len(ready) == 0:
-	case dryRun || outcome.ErrorCode != 0:
+	case outcome.ErrorCode != 0:
+		printLine(w, "The copy is complete for %s (%s), but the promotion cannot go on.", count, prose.FirstNames(ready))
+	case dryRun:
 		printLine(w, "Ready to be promoted: %s (%s).", count, prose.FirstNames(ready))
 	default:
 		printLine(w, "Promoted %s (%s). Producers can write here now.", count, prose.FirstNames(ready))

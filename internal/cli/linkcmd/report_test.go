@@ -54,3 +54,15 @@ func TestFailoverOfManyPartitionsShowsTheLossesFirst(t *testing.T) {
 		t.Errorf("%d lines", lines)
 	}
 }
+
+func TestRefusedPromotionIsNotReady(t *testing.T) {
+	for _, dryRun := range []bool{true, false} {
+		outcome := &linkapi.Outcome{Ended: []linkapi.EndedTopic{{Name: "t"}}}
+		outcome.ErrorCode = -1
+		var out strings.Builder
+		printPromotion(&out, outcome, dryRun)
+		if text := out.String(); strings.Contains(text, "Ready") || !strings.Contains(text, "cannot go on") {
+			t.Errorf("dry run %t: %s", dryRun, text)
+		}
+	}
+}
