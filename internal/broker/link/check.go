@@ -97,6 +97,7 @@ func (in *inspection) run(ctx context.Context, checked *linkapi.Checked) error {
 	beside(in.checkSelection)
 	beside(in.checkUsers)
 	beside(in.checkKerberos)
+	beside(in.checkBrokerConfigs)
 	beside(in.checkQuotas)
 	beside(in.checkTokens)
 	for _, f := range followers {

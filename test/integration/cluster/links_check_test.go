@@ -4,12 +4,15 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/embedded"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 	"github.com/moldau/moldau/test/harness/testclient"
 	"github.com/moldau/moldau/test/harness/virtual"
@@ -86,6 +89,33 @@ func TestCheckSaysWhatWillNotCarryOver(t *testing.T) {
 		testclient.Must(t, err)
 		if _, err := target.try(linkapi.Command{Op: linkapi.OpCheck}); err == nil || topics.Has("orders") {
 			t.Fatalf("the check has created the link (%v) or topics (%v)", err, topics.Names())
+		}
+	})
+}
+
+func TestCheckNamesTheConfigsThatDiffer(t *testing.T) {
+	virtual.Parallel(t, func(t *testing.T) {
+		same := embedded.Config("transaction.max.timeout.ms", "3600000")
+		source := newSite(t, same, embedded.Topic("orders", 1), embedded.Config("offsets.retention.minutes", "525600"))
+		target := newSite(t, same, embedded.Config("log.retention.ms", "60000"))
+		configure := func(s *site, group string) {
+			configs := map[string]*string{"consumer.session.timeout.ms": new("50000")}
+			s.Must(admin.AlterConfigs(t.Context(), s.Client, admin.Resource{Kind: admin.GroupResource, Name: group}, configs, false))
+		}
+		var offsets kadm.Offsets
+		offsets.AddOffset("orders", 0, 0, -1)
+		for _, group := range []string{"monthly", "prepared"} {
+			source.Must(source.Admin.CommitAllOffsets(t.Context(), group, offsets))
+			configure(source, group)
+		}
+		configure(target, "prepared")
+		time.Sleep(time.Second) // the brokers apply the configs
+
+		checked := target.do(linkapi.Command{Op: linkapi.OpCheck, Spec: specFor(source)}).Checked
+		mustFind(t, checked, false, "", "offsets.retention.minutes is 525600 on the source and 10080 here",
+			"log.retention.ms is not set on the source and 60000 here", ": monthly (consumer.session.timeout.ms=50000).")
+		if all := fmt.Sprint(checked.Findings); strings.Count(all, "the brokers' configs") != 2 {
+			t.Errorf("other configs are named too: %s", all)
 		}
 	})
 }

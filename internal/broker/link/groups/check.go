@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/broker/link/pair"
+	"github.com/moldau/moldau/internal/client/admin"
 	"github.com/moldau/moldau/internal/kafka/linkapi"
 )
 
@@ -41,7 +43,37 @@ func (f *Follower) Check(ctx context.Context, topics []pair.SourceTopic) (findin
 		"The offsets of streams groups follow, but not their configs: %s. Set those here before they move, such as streams.num.standby.replicas.")
 	add(false, f.usedHere(ctx, readers),
 		"These groups are also in use on this cluster: %s. Offsets that they commit here are never replaced, and none follow while their members read the topic here.")
+	differing, hidden := f.compareConfigs(ctx, readers)
+	add(false, differing, "These groups have configs on the source, which do not follow: %s. Set them here with moldau config set group before they move.")
+	add(false, hidden, "The configs of these groups do not follow, and could not be read on the source: %s. The link's user needs DescribeConfigs for them there.")
 	return append(findings, f.checkState(ctx, c, readers, topics)...)
+}
+
+// compareConfigs returns the groups that have a config on the source that they lack here, each with
+// those configs, and the groups of which that is unknown. Before 4.0, Apache Kafka has no such configs,
+// and responds with an error.
+func (f *Follower) compareConfigs(ctx context.Context, names []string) (differing, hidden []string) {
+	theirs, err := admin.DescribeOverrides(ctx, f.pair.Source, admin.GroupResource, names)
+	if err != nil {
+		return nil, names
+	}
+	ours, _ := admin.DescribeOverrides(ctx, f.pair.Target, admin.GroupResource, names) // if that fails, all are named
+	for _, name := range names {
+		if errors.Is(theirs[name].Err, kerr.GroupAuthorizationFailed) {
+			hidden = append(hidden, name)
+		}
+		var lacking []string
+		for config, value := range theirs[name].Values {
+			if ours[name].Values[config] != value {
+				lacking = append(lacking, config+"="+value)
+			}
+		}
+		if len(lacking) > 0 {
+			slices.Sort(lacking)
+			differing = append(differing, fmt.Sprintf("%s (%s)", name, strings.Join(lacking, ", ")))
+		}
+	}
+	return differing, hidden
 }
 
 // checkState names the readers whose state would not follow.
